@@ -26,12 +26,15 @@ func TestBench(t *testing.T) {
 		hosts, _ := rack(t, 2, mode.direct)
 		a, b := hosts[0].process("pone"), hosts[1].process("ptwo")
 		bare, over := sink(t, hosts[1].ns), sink(t, b.NetNS)
-		var raw, ours, open []float64
+		var raw, ours, open, tunnel []float64
 		for range rounds {
 			raw = append(raw, stream(t, hosts[0].ns, fmt.Sprint(hosts[1].cfg.Underlay, ":", bare)))
 			ours = append(ours, stream(t, a.NetNS, fmt.Sprint(b.Addr, ":", over)))
 			restore := dropRules(t, hosts)
 			open = append(open, stream(t, a.NetNS, fmt.Sprint(b.Addr, ":", over)))
+			if mode.direct == DirectNever {
+				tunnel = append(tunnel, streamThroughTunnel(t, hosts, bare))
+			}
 			restore()
 		}
 		note := fmt.Sprintf("one TCP stream between processes of two nodes, %s; both ends on one machine; median of %d, %.1f to %.1f against %.1f to %.1f",
@@ -39,7 +42,22 @@ func TestBench(t *testing.T) {
 		rows.Add("net_over_veth_"+mode.name, bench.Median(ours), "Gbit/s", "raw veth and bridge", bench.Median(raw), note)
 		rows.Add("net_over_devices_"+mode.name, bench.Median(ours), "Gbit/s", "the same without a firewall", bench.Median(open),
 			"so that only the devices between the processes are left: two more pairs of veth, and a bridge on each node")
+		if len(tunnel) > 0 {
+			rows.Add("net_floor_vxlan", bench.Median(tunnel), "Gbit/s", "raw veth and bridge", bench.Median(raw),
+				"nothing of ours: a VXLAN device on each machine, without containers, bridges or a firewall; no overlay can be faster")
+		}
 	}
+}
+
+// streamThroughTunnel is stream from the first host to a port of the second, through plain VXLAN devices.
+func streamThroughTunnel(t *testing.T, hosts []*host, port int) float64 {
+	t.Helper()
+	for i, h := range hosts {
+		commands(t, h.ns, fmt.Sprint("ip link add plain type vxlan id 1 dstport 4790 dev eth0 remote ", hosts[1-i].cfg.Underlay),
+			fmt.Sprintf("ip addr add 10.98.0.%d/24 dev plain", 1+i), "ip link set plain up")
+		defer commands(t, h.ns, "ip link del plain")
+	}
+	return stream(t, hosts[0].ns, fmt.Sprint("10.98.0.2:", port))
 }
 
 // dropRules removes the rules of the firewall until restore is called.
