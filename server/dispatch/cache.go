@@ -70,7 +70,7 @@ func (d *assignmentCache) assignment(v *state.View, p *api.Process, open secrets
 
 // template returns what the copies of a service share. It returns nil for a process that shares nothing with others.
 func (d *assignmentCache) template(v *state.View, p *api.Process, open secrets) (*template, error) {
-	if p.Kind != api.KindService || p.Grant != nil || !plainText(string(p.ID)) {
+	if p.Kind != api.KindService || p.Grant != nil || !plainText(p.ID) {
 		return nil, nil
 	}
 	at := templateKey{rack: v.Rack().Name, app: p.App, service: p.Service, release: p.Release, ask: p.Ask}
@@ -132,7 +132,7 @@ func newTemplate(a api.Assignment) *template {
 }
 
 // plainText reports whether JSON needs no escapes for a text.
-func plainText(s string) bool {
+func plainText[T ~string | []byte](s T) bool {
 	for _, c := range []byte(s) {
 		if c <= ' ' || c == '"' || c == '\\' || c >= 0x7f {
 			return false

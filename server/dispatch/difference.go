@@ -21,6 +21,7 @@ type difference struct {
 
 // compare compares what an agent knows with the current processes. Both are ordered by ID.
 func compare(has []sentProcess, is iter.Seq[*api.Process]) (d difference) {
+	d.now = make([]sentProcess, 0, len(has)+len(has)/4)
 	for p := range is {
 		for len(has) > 0 && has[0].id < p.ID {
 			d.gone = append(d.gone, string(has[0].id))

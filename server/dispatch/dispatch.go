@@ -350,7 +350,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 func (s *Server) statuses(ctx context.Context, c *session, m *pb.Statuses) error {
 	update := state.UpdateProcesses{Node: c.node, Statuses: make(map[api.ProcessID]api.ProcessStatus, len(m.Process))}
 	for id, doc := range m.Process {
-		status, err := pb.Unmarshal[api.ProcessStatus](doc)
+		status, err := readStatus(doc)
 		if err != nil {
 			return err
 		}
