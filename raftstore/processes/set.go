@@ -47,6 +47,9 @@ const pageMax = 32
 // codeLetters is the number of letters of an ID that fit into a code, at five bits each.
 const codeLetters = 12
 
+// ambiguous is the bit of a code that several IDs may have.
+const ambiguous = 1
+
 // New returns an empty set that a change owns.
 func New(tx uint64) *Set { return &Set{tx: tx} }
 
@@ -56,9 +59,10 @@ func (r *Set) Len() int { return r.count }
 // OwnedBy reports whether a change may write to the set.
 func (r *Set) OwnedBy(tx uint64) bool { return r.tx == tx }
 
-// codeOf derives a number from an ID. Numbers sort like their IDs, but different IDs may have the same number: any
-// byte that is not a lower-case letter only counts as before or after the letters, and everything behind it is
-// ignored. IDs that the rack generates have different codes.
+// codeOf derives a number from an ID. Numbers sort like their IDs. IDs that the rack generates have even numbers, which
+// no other ID has. So a search need not read the IDs themselves, which are rarely in the cache of the processor. Odd
+// numbers may stand for several IDs: a byte that is not a lower-case letter only counts as before or after the letters,
+// and everything behind it is ignored.
 func codeOf(id api.ProcessID) uint64 {
 	code := uint64(0)
 	for i := range codeLetters {
@@ -68,42 +72,45 @@ func codeOf(id api.ProcessID) uint64 {
 		}
 		switch c := id[i]; {
 		case c < 'a':
-			return (code | 1) << (5 * (codeLetters - 1 - i))
+			return (code|1)<<(5*(codeLetters-1-i)+1) | ambiguous
 		case c > 'z':
-			return (code | 28) << (5 * (codeLetters - 1 - i))
+			return (code|28)<<(5*(codeLetters-1-i)+1) | ambiguous
 		default:
 			code |= uint64(c-'a') + 2
 		}
 	}
-	return code
+	if len(id) > codeLetters {
+		return code<<1 | ambiguous
+	}
+	return code << 1
 }
 
-// seek returns the position of an ID among the entries of a leaf, or the position to insert it.
+// seek returns the position of an ID among the entries of a leaf, or the position to insert it. It reads the page from
+// its beginning, because the processor then fetches all of it at once. A binary search waits for each part in turn.
 func (p *page) seek(code uint64, id api.ProcessID) (at int, found bool) {
-	lo, hi := 0, len(p.entries)
-	for lo < hi {
-		mid := (lo + hi) / 2
-		if e := &p.entries[mid]; e.code < code || e.code == code && e.process.ID < id {
-			lo = mid + 1
-		} else {
-			hi = mid
+	for i, e := range p.entries {
+		switch {
+		case e.code < code:
+		case e.code > code:
+			return i, false
+		case code&ambiguous == 0:
+			return i, true
+		case e.process.ID >= id:
+			return i, e.process.ID == id
 		}
 	}
-	return lo, lo < len(p.entries) && p.entries[lo].code == code && p.entries[lo].process.ID == id
+	return len(p.entries), false
 }
 
-// below returns which child of a branch an ID belongs to.
+// below returns which child of a branch an ID belongs to. It reads the page as seek does, but from its end, where a
+// plan adds processes.
 func (p *page) below(code uint64, id api.ProcessID) int {
-	lo, hi := 1, len(p.children)
-	for lo < hi {
-		mid := (lo + hi) / 2
-		if k := &p.children[mid]; k.code < code || k.code == code && k.id <= id {
-			lo = mid + 1
-		} else {
-			hi = mid
+	for i := len(p.children) - 1; i > 0; i-- {
+		if k := &p.children[i]; k.code < code || k.code == code && (code&ambiguous == 0 || k.id <= id) {
+			return i
 		}
 	}
-	return lo - 1
+	return 0
 }
 
 // Get returns a process.

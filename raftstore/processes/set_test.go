@@ -14,7 +14,7 @@ import (
 // drawID returns an ID like those that the rack generates, one like those in tests, or any text. There are few
 // different ones, so that the same ID is often drawn again.
 func drawID(t *rapid.T) api.ProcessID {
-	switch rapid.IntRange(0, 2).Draw(t, "form") {
+	switch rapid.IntRange(0, 3).Draw(t, "form") {
 	case 0:
 		ids := api.NewIDs(rapid.Uint64Range(0, 3).Draw(t, "seed"))
 		id := ids.Process()
@@ -22,6 +22,8 @@ func drawID(t *rapid.T) api.ProcessID {
 			id = ids.Process()
 		}
 		return id
+	case 2: // about as long as a code
+		return api.ProcessID("paaaaaaaaaa" + rapid.StringOfN(rapid.RuneFrom([]rune("ab-")), 0, 3, -1).Draw(t, "end"))
 	case 1:
 		return api.ProcessID(fmt.Sprint("p", rapid.IntRange(0, 300).Draw(t, "number")))
 	}
@@ -33,11 +35,13 @@ func TestCodesSortAsIDs(t *testing.T) {
 		a, b := drawID(t), drawID(t)
 		if x, y := codeOf(a), codeOf(b); a < b && x > y {
 			t.Fatalf("%q comes before %q, their codes are %d and %d", a, b, x, y)
+		} else if a != b && x == y && x&ambiguous == 0 {
+			t.Fatalf("%q and %q have the code %d, which only one ID may have", a, b, x)
 		}
 	})
 	ids, last := api.NewIDs(7), uint64(0)
 	for range 1000 {
-		if code := codeOf(ids.Process()); code <= last {
+		if code := codeOf(ids.Process()); code <= last || code&ambiguous != 0 {
 			t.Fatalf("an ID that was minted later has the code %d, the one before has %d", code, last)
 		} else {
 			last = code
