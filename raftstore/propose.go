@@ -93,7 +93,7 @@ func (s *Store) apply(ctx context.Context, p proposal) ([]state.Result, error) {
 // between. An entry that the log does not accept is left out, and its result says why. After an error, some entries
 // may have been applied.
 func (s *Store) ProposeEach(ctx context.Context, entries []state.Entry) ([]state.Result, error) {
-	results := make([]state.Result, len(entries))
+	results, whole := make([]state.Result, len(entries)), make([]bool, len(entries))
 	var waiting []shared
 	var next shared
 	flush := func() error {
@@ -108,7 +108,7 @@ func (s *Store) ProposeEach(ctx context.Context, entries []state.Entry) ([]state
 	}
 	for i, e := range entries {
 		parts, refused := s.portions(e)
-		results[i] = initialResult(parts, refused)
+		results[i], whole[i] = initialResult(parts, refused), len(parts) == 1 && refused == nil
 		for _, b := range parts {
 			if len(next.encoded)+len(b) > entryMax {
 				if err := flush(); err != nil {
@@ -127,7 +127,11 @@ func (s *Store) ProposeEach(ctx context.Context, entries []state.Entry) ([]state
 			return nil, err
 		}
 		for n, i := range p.of {
-			mergeResult(&results[i], answers[n])
+			if whole[i] {
+				results[i] = answers[n] // a plan has many events and changes to copy
+			} else {
+				mergeResult(&results[i], answers[n])
+			}
 		}
 	}
 	return results, nil
