@@ -31,7 +31,7 @@ type failureCounts struct {
 // failure returns why a deployment has failed, or nil if it can still succeed.
 func (p *pass) failure(d *api.Deployment) *api.Failure {
 	t := failureCounts{map[api.ServiceName]int{}, map[string]int{}, map[api.ServiceName]int{}}
-	for _, q := range p.copies(d.Release) {
+	for _, q := range p.unready(d.Release) {
 		if q.Created.Before(d.Created) {
 			if f := p.keptFailure(d, q); f != nil {
 				return f
@@ -74,13 +74,16 @@ func (t *failureCounts) ended(q *api.Process) *api.Failure {
 // unhealthy judges a running copy. It fails if its checks fail after its grace period, or have no result for much
 // longer than they should take. Of the copies that were ready before, as many may be unhealthy as may be missing.
 func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
-	o := q.Observed
+	o := &q.Observed
+	if q.Ready || o.State != api.StateRunning || o.Started.IsZero() || o.Health == api.HealthHealthy {
+		return nil
+	}
 	spec, ok := p.v.Spec(q.Release, q.Service)
-	if !ok || q.Ready || o.State != api.StateRunning || o.Started.IsZero() || o.Health == api.HealthHealthy {
+	if !ok {
 		return nil
 	}
 	if o.Health == api.HealthUnhealthy {
-		until, boots := p.in.Since(o.Started, q.Created).Add(bootMax), q.ReadyAt.IsZero() && isStarting(&o, spec)
+		until, boots := p.in.Since(o.Started, q.Created).Add(bootMax), q.ReadyAt.IsZero() && isStarting(o, spec)
 		if boots && p.in.Now.Before(until) {
 			p.wake = steps.Sooner(p.wake, until)
 			return nil

@@ -137,8 +137,8 @@ func (p *pass) progress(d api.Deployment) {
 	if d.Progress.After(newest) {
 		newest = d.Progress
 	}
-	for _, q := range p.copies(d.Release) {
-		if q.Ready && q.ReadyAt.After(newest) {
+	for q := range p.v.ProcessesOfApp(p.app.Name) {
+		if q.Ready && q.ReadyAt.After(newest) && p.uses(d.Release, q) {
 			newest = q.ReadyAt
 		}
 	}
@@ -246,11 +246,11 @@ func (p *pass) gone(release, other api.ReleaseID) bool {
 	return true
 }
 
-// copies returns the processes that a release uses, oldest first.
-func (p *pass) copies(release api.ReleaseID) []*api.Process {
+// unready returns the processes that a release uses, oldest first, without those that are ready.
+func (p *pass) unready(release api.ReleaseID) []*api.Process {
 	var out []*api.Process
 	for q := range p.v.ProcessesOfApp(p.app.Name) {
-		if p.uses(release, q) {
+		if !q.Ready && p.uses(release, q) {
 			out = append(out, q)
 		}
 	}
@@ -271,7 +271,7 @@ func (p *pass) stalled(d *api.Deployment) *api.Failure {
 			return f
 		}
 	}
-	for _, q := range p.copies(d.Release) {
+	for _, q := range p.unready(d.Release) {
 		if q.Live() && !q.Ready {
 			return newFailure(q, f.Reason)
 		}
