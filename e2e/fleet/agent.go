@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -29,11 +28,11 @@ type agent struct {
 	mu      sync.Mutex
 	line    *line // the last one
 	subnet  string
-	has     map[api.ProcessID]held              // assigned processes
-	pending map[api.ProcessID]api.ProcessStatus // reports to send
-	wake    chan struct{}                       // capacity 1
+	has     map[api.ProcessID]held // assigned processes
+	pending map[string][]byte      // reports to send, by process
+	wake    chan struct{}          // capacity 1
 	// sent are the reports that are not acknowledged yet, by sequence number of the message.
-	sent map[uint64]map[api.ProcessID]api.ProcessStatus
+	sent map[uint64]map[string][]byte
 	born int // processes that have got an address
 	seq  uint64
 }
@@ -42,21 +41,6 @@ type agent struct {
 type held struct {
 	desired api.Desired
 	kind    api.Kind
-}
-
-// assignment has the fields of an assignment that are needed to simulate a process.
-type assignment struct {
-	Process api.ProcessID   `json:"process"`
-	App     api.AppName     `json:"app"`
-	Service api.ServiceName `json:"service"`
-	Kind    api.Kind        `json:"kind"`
-	Desired api.Desired     `json:"desired"`
-	Slot    int             `json:"slot"`
-	Build   *struct {
-		Services []struct {
-			Name api.ServiceName `json:"name"`
-		} `json:"services"`
-	} `json:"build"`
 }
 
 // run attaches, and retries when a session fails, until the fleet ends.
@@ -168,11 +152,8 @@ func (a *agent) take() *pb.AgentMessage {
 		return nil
 	}
 	a.seq++
-	m := &pb.Statuses{Seq: a.seq, Process: make(map[string][]byte, len(a.pending))}
-	for id, s := range a.pending {
-		m.Process[string(id)] = pb.Marshal(s)
-	}
-	a.sent[a.seq], a.pending = a.pending, map[api.ProcessID]api.ProcessStatus{}
+	m := &pb.Statuses{Seq: a.seq, Process: a.pending}
+	a.sent[a.seq], a.pending = a.pending, map[string][]byte{}
 	return &pb.AgentMessage{Kind: &pb.AgentMessage_Statuses{Statuses: m}}
 }
 
@@ -241,10 +222,10 @@ func (a *agent) assign(set *pb.AssignmentSet) error {
 	for _, id := range set.Gone {
 		delete(a.has, api.ProcessID(id))
 	}
-	fresh := int64(0)
+	fresh, healthy := int64(0), sync.OnceValue(func() []byte { return running("") })
 	for _, doc := range set.Assignment {
-		var p assignment
-		if err := json.Unmarshal(doc, &p); err != nil {
+		p, err := readAssignment(doc)
+		if err != nil {
 			return err
 		}
 		was, known := before[p.Process]
@@ -261,8 +242,8 @@ func (a *agent) assign(set *pb.AssignmentSet) error {
 				see(a.id, p.App, p.Service, p.Slot)
 			}
 		}
-		if status, ok := a.becomes(&p, known); ok {
-			a.pending[p.Process] = status
+		if status := a.becomes(&p, known, healthy); status != nil {
+			a.pending[string(p.Process)] = status
 		}
 	}
 	a.fleet.delivered.Add(fresh)
@@ -275,27 +256,37 @@ func (a *agent) assign(set *pb.AssignmentSet) error {
 	return nil
 }
 
-// becomes returns the status that a simulated process has at once, or false if it has not changed.
-func (a *agent) becomes(p *assignment, known bool) (api.ProcessStatus, bool) {
-	now := time.Now()
+// becomes returns the status that a simulated process has at once, or nil if it has not changed. healthy returns that
+// of a copy without an address.
+func (a *agent) becomes(p *assignment, known bool, healthy func() []byte) []byte {
 	switch {
 	case p.Kind == api.KindBuild:
-		s := api.ProcessStatus{State: api.StateExited, Started: now, Finished: now, Images: map[api.ServiceName]api.Image{}}
+		images := map[api.ServiceName]api.Image{}
 		if p.Build != nil {
 			for _, service := range p.Build.Services {
-				s.Images[service.Name] = api.Image{Repository: string(p.App), Digest: nothing()}
+				images[service.Name] = api.Image{Repository: string(p.App), Digest: nothing()}
 			}
 		}
-		return s, true
+		return exited(images)
 	case p.Desired == api.DesiredStop, p.Kind == api.KindTimer:
-		return api.ProcessStatus{State: api.StateExited, Started: now, Finished: now}, true
+		return exited(nil)
 	case known:
-		return api.ProcessStatus{}, false
-	}
-	s := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: now, Healthy: now}
-	if a.fleet.cfg.Addresses {
+		return nil
+	case a.fleet.cfg.Addresses:
 		a.born++
-		s.Addr = address(a.subnet, a.born)
+		return running(address(a.subnet, a.born))
 	}
-	return s, true
+	return healthy()
+}
+
+func running(addr string) []byte {
+	now := time.Now()
+	return pb.Marshal(api.ProcessStatus{
+		State: api.StateRunning, Health: api.HealthHealthy, Addr: addr, Started: now, Healthy: now,
+	})
+}
+
+func exited(images map[api.ServiceName]api.Image) []byte {
+	now := time.Now()
+	return pb.Marshal(api.ProcessStatus{State: api.StateExited, Started: now, Finished: now, Images: images})
 }

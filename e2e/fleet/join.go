@@ -83,7 +83,7 @@ func (f *Fleet) admit(ctx context.Context, machines pb.MachinesClient, secret st
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(reply.Certificate.Trust)
 	a := &agent{fleet: f, id: api.NodeID(id), wake: make(chan struct{}, 1), has: map[api.ProcessID]held{},
-		pending: map[api.ProcessID]api.ProcessStatus{}, sent: map[uint64]map[api.ProcessID]api.ProcessStatus{}}
+		pending: map[string][]byte{}, sent: map[uint64]map[string][]byte{}}
 	conf := &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{cert},
 		RootCAs: pool, ServerName: "localhost"}
 	servers := f.cfg.Servers
