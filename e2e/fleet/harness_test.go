@@ -81,15 +81,21 @@ func (r *rack) peakMemory() (api.Bytes, error) {
 // busy returns the CPU time that all servers have used together.
 func (r *rack) busy() (total time.Duration) {
 	for _, m := range r.Servers() {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.PID()))
-		fields := strings.Fields(string(text))
-		if err != nil || len(fields) < 15 {
-			continue
-		}
-		for _, ticks := range fields[13:15] {
-			n, _ := strconv.Atoi(ticks) // the kernel writes valid numbers
-			total += time.Duration(n) * 10 * time.Millisecond
-		}
+		total += processorTime(m.PID())
+	}
+	return total
+}
+
+// processorTime returns the CPU time that a process has used; 0 if it has ended.
+func processorTime(pid int) (total time.Duration) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields := strings.Fields(string(text))
+	if err != nil || len(fields) < 15 {
+		return 0
+	}
+	for _, ticks := range fields[13:15] {
+		n, _ := strconv.Atoi(ticks) // the kernel writes valid numbers
+		total += time.Duration(n) * 10 * time.Millisecond
 	}
 	return total
 }

@@ -24,8 +24,8 @@ func TestOverloadCostsTimeAndNoLeader(t *testing.T) {
 	}
 }
 
-// neighbours are programs that never rest. They end with the test.
-func neighbours(t *testing.T, n int) {
+// neighbours starts programs that never rest. They end with the test.
+func neighbours(t *testing.T, n int) (pids []int) {
 	t.Helper()
 	for range n {
 		busy := exec.Command("sh", "-c", "while :; do :; done")
@@ -37,7 +37,9 @@ func neighbours(t *testing.T, n int) {
 			_ = busy.Process.Kill()
 			_ = busy.Wait() // it was killed
 		})
+		pids = append(pids, busy.Process.Pid)
 	}
+	return pids
 }
 
 // elections is how often a server of the rack began to lead.
