@@ -173,6 +173,7 @@ func TestSilence(t *testing.T) {
 		return http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
 			asked <- struct{}{}
 			<-req.Context().Done()
+			panic(http.ErrAbortHandler) // to return would send an empty answer, which a client that gives up may still read
 		})
 	}})
 	r.deploy("shop", host)
