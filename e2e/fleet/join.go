@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -115,17 +116,26 @@ func (a *agent) dial(ctx context.Context, addr string) (net.Conn, error) {
 // answer to the probes of its kernel.
 type line struct {
 	*net.TCPConn
-	agent *agent
+	agent   *agent
+	writing sync.Mutex
 }
 
-// cut lets the kernel drop everything that arrives.
+// cut lets the kernel drop everything that arrives. Before that, it waits until all that was sent is acknowledged. The
+// kernel would repeat the rest for a long time, and so show the server that the machine is there.
 func (l *line) cut() error {
 	raw, err := l.SyscallConn()
 	if err != nil {
 		return err
 	}
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	drop := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}} // accept 0 bytes
 	if failed := raw.Control(func(fd uintptr) {
+		for end := time.Now().Add(time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) { // polls
+			if unacknowledged, _ := unix.IoctlGetInt(int(fd), unix.SIOCOUTQ); unacknowledged == 0 {
+				break
+			}
+		}
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &drop)
 	}); failed != nil {
 		return failed
@@ -135,6 +145,8 @@ func (l *line) cut() error {
 
 // Write sends data. Without power, the data is lost.
 func (l *line) Write(b []byte) (int, error) {
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	if l.agent.dead.Load() {
 		return len(b), nil
 	}
