@@ -44,7 +44,7 @@ func TestBench(t *testing.T) {
 			"so that only the devices between the processes are left: two more pairs of veth, and a bridge on each node")
 		if len(tunnel) > 0 {
 			rows.Add("net_floor_vxlan", bench.Median(tunnel), "Gbit/s", "raw veth and bridge", bench.Median(raw),
-				"nothing of ours: a VXLAN device on each machine, without containers, bridges or a firewall; no overlay can be faster")
+				"nothing of ours: a VXLAN device on each machine, without containers, bridges or a firewall")
 		}
 	}
 }

@@ -59,10 +59,10 @@ func (r *Set) Len() int { return r.count }
 // OwnedBy reports whether a change may write to the set.
 func (r *Set) OwnedBy(tx uint64) bool { return r.tx == tx }
 
-// codeOf derives a number from an ID. Numbers sort like their IDs. IDs that the rack generates have even numbers, which
-// no other ID has. So a search need not read the IDs themselves, which are rarely in the cache of the processor. Odd
-// numbers may stand for several IDs: a byte that is not a lower-case letter only counts as before or after the letters,
-// and everything behind it is ignored.
+// codeOf derives a number from an ID. Numbers sort like their IDs. An even number stands for exactly one ID, and all
+// IDs that the rack generates have one. So a search need not read the IDs themselves, which are rarely in the cache of
+// the processor. An odd number may stand for several IDs: those that are too long, or have a byte that is not a
+// lower-case letter. Such a byte only counts as before or after the letters, and everything behind it is ignored.
 func codeOf(id api.ProcessID) uint64 {
 	code := uint64(0)
 	for i := range codeLetters {
