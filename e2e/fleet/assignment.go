@@ -2,10 +2,8 @@ package fleet
 
 import (
 	"bytes"
-	"sync"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json"
+	"strconv"
 
 	"slipway/api"
 )
@@ -25,58 +23,33 @@ type assignment struct {
 	} `json:"build"`
 }
 
-// skimmer reads the beginning of documents.
-type skimmer struct {
-	doc     bytes.Buffer
-	decoder jsontext.Decoder
-}
-
-var skimmers = sync.Pool{New: func() any { return new(skimmer) }}
-
 // readAssignment reads an assignment; that of a copy only as far as it has to. Real agents read all of it, but each on
 // processors of its own. Here, they would take an eighth of the processors from the servers that are measured.
 func readAssignment(doc []byte) (p assignment, err error) {
-	s := skimmers.Get().(*skimmer)
-	defer skimmers.Put(s)
-	s.doc = *bytes.NewBuffer(doc)
-	s.decoder.Reset(&s.doc, jsontext.AllowDuplicateNames(true))
-	if s.skim(&p) {
+	if p, ok := skim(doc); ok {
 		return p, nil
 	}
-	err = json.Unmarshal(doc, &p)
-	return p, err
+	var whole assignment
+	err = json.Unmarshal(doc, &whole)
+	return whole, err
 }
 
-// skim reads until it has all fields of a copy. It returns false for another document.
-func (s *skimmer) skim(p *assignment) bool {
-	if _, err := s.decoder.ReadToken(); err != nil {
-		return false
+// skim reads the beginning of the assignment of a copy, in the order in which the leader writes it. It returns false
+// for any other document.
+func skim(doc []byte) (p assignment, ok bool) {
+	ok = true
+	// next returns what follows a text, up to the byte end.
+	next := func(text string, end byte) []byte {
+		_, doc, _ = bytes.Cut(doc, []byte(text))
+		n := bytes.IndexByte(doc, end)
+		ok = ok && n >= 0
+		return doc[:max(n, 0)]
 	}
-	for missing := 6; missing > 0; missing-- {
-		name, err := s.decoder.ReadValue()
-		if err != nil {
-			return false
-		}
-		switch string(name) {
-		case `"process"`:
-			err = json.UnmarshalDecode(&s.decoder, &p.Process)
-		case `"app"`:
-			err = json.UnmarshalDecode(&s.decoder, &p.App)
-		case `"service"`:
-			err = json.UnmarshalDecode(&s.decoder, &p.Service)
-		case `"kind"`:
-			err = json.UnmarshalDecode(&s.decoder, &p.Kind)
-		case `"desired"`:
-			err = json.UnmarshalDecode(&s.decoder, &p.Desired)
-		case `"slot"`:
-			err = json.UnmarshalDecode(&s.decoder, &p.Slot)
-		default:
-			missing++
-			err = s.decoder.SkipValue()
-		}
-		if err != nil {
-			return false
-		}
-	}
-	return p.Kind == api.KindService
+	p.Process = api.ProcessID(next(`{"process":"`, '"'))
+	slot, badSlot := strconv.Atoi(string(next(`","slot":`, ',')))
+	badDesired := p.Desired.UnmarshalText(next(`,"desired":"`, '"'))
+	p.Slot, p.App = slot, api.AppName(next(`},"app":"`, '"'))
+	p.Service = api.ServiceName(next(`","service":"`, '"'))
+	p.Kind = api.Kind(next(`","kind":"`, '"'))
+	return p, ok && badSlot == nil && badDesired == nil && p.Kind == api.KindService
 }
