@@ -91,6 +91,18 @@ type pass struct {
 	ready, unready []api.ProcessID
 	moves          []state.DesiredMove
 	wake           time.Time
+	// lastSpec is from lastRelease. Most processes have the same as the one before them.
+	lastRelease api.ReleaseID
+	lastSpec    *api.ServiceSpec
+}
+
+// spec returns the service of a process, as its release describes it.
+func (p *pass) spec(q *api.Process) (spec *api.ServiceSpec, ok bool) {
+	if p.lastSpec == nil || p.lastRelease != q.Release || p.lastSpec.Name != q.Service {
+		p.lastRelease = q.Release
+		p.lastSpec, _ = p.v.Spec(q.Release, q.Service)
+	}
+	return p.lastSpec, p.lastSpec != nil
 }
 
 func (p *pass) process(q *api.Process) {
@@ -114,10 +126,10 @@ func (p *pass) isReady(q *api.Process) bool {
 	if q.Observed.State != api.StateRunning || q.Observed.Health != api.HealthHealthy {
 		return false
 	}
-	spec, ok := p.v.Spec(q.Release, q.Service)
 	if q.Kind != api.KindService {
 		return true
 	}
+	spec, ok := p.spec(q)
 	if ok && (spec.Port.Number == 0 || spec.Health.Disabled) {
 		// The only proof that it works is that it keeps running.
 		if at := q.Observed.Started.Add(minReadyTime); p.in.Now.Before(at) {
@@ -138,7 +150,7 @@ func (p *pass) drain(q *api.Process) {
 	if _, named := p.since[q.ID]; named {
 		return // the table without it comes next
 	}
-	spec, ok := p.v.Spec(q.Release, q.Service)
+	spec, ok := p.spec(q)
 	if q.Kind != api.KindService || !ok || !spec.Reached() || q.Observed.Healthy.IsZero() {
 		p.moves = append(p.moves, move)
 		return

@@ -19,24 +19,19 @@ func (p *pass) receipt(d *api.Deployment) *api.Receipt {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	for _, name := range names {
-		s := p.serviceReceipt(d, name, routers)
-		s.MoreStarted, s.MoreStopped = shorten(&s.Started, len(names)), shorten(&s.Stopped, len(names))
+		s := p.serviceReceipt(d, name, routers, listedOf(len(names)))
 		r.Verified = r.Verified && s.Ready >= s.Count
 		r.Services = append(r.Services, s)
 	}
 	return r
 }
 
-// shorten limits a list of a service's processes in a receipt, and returns how many it left out. All services get the
-// same share, half of it for processes that started and half for those that stopped.
-func shorten(list *[]api.ProcessReceipt, services int) (more int) {
-	keep := min(len(*list), max(1, api.ReceiptMax/2/services))
-	more = len(*list) - keep
-	*list = (*list)[:keep:keep]
-	return more
-}
+// listedOf returns how many processes each list of a receipt may have. All services get the same share, half of it for
+// processes that started and half for those that stopped.
+func listedOf(services int) int { return max(1, api.ReceiptMax/2/services) }
 
-func (p *pass) serviceReceipt(d *api.Deployment, name api.ServiceName, routers int) api.ServiceReceipt {
+// serviceReceipt lists the first processes that started and that stopped, at most listed of each, and counts the rest.
+func (p *pass) serviceReceipt(d *api.Deployment, name api.ServiceName, routers, listed int) api.ServiceReceipt {
 	s := api.ServiceReceipt{Service: name, Canary: canaryResults(d, name)}
 	key := api.ServiceKey{App: p.app.Name, Service: name}
 	spec, ok := p.v.Spec(d.Release, name)
@@ -55,11 +50,17 @@ func (p *pass) serviceReceipt(d *api.Deployment, name api.ServiceName, routers i
 		if q.Kind != api.KindService {
 			continue
 		}
+		started := q.Release == of && !q.Created.Before(d.Created)
+		stopped := !q.DrainSince.IsZero() && !q.DrainSince.Before(d.Created)
 		switch {
-		case q.Release == of && !q.Created.Before(d.Created):
+		case started && len(s.Started) < listed:
 			s.Started = append(s.Started, processReceipt(q, routers))
-		case !q.DrainSince.IsZero() && !q.DrainSince.Before(d.Created):
+		case started:
+			s.MoreStarted++
+		case stopped && len(s.Stopped) < listed:
 			s.Stopped = append(s.Stopped, processReceipt(q, 0))
+		case stopped:
+			s.MoreStopped++
 		}
 		if q.Live() && q.Ready && q.Release == of {
 			s.Ready++

@@ -3,26 +3,37 @@ package rollout
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 )
 
-// TestShorten: a receipt lists a limited number of processes, and counts the others.
-func TestShorten(t *testing.T) {
+// TestReceiptsAreLimited: a receipt lists a limited number of processes, and counts the others.
+func TestReceiptsAreLimited(t *testing.T) {
 	for name, c := range map[string]struct{ have, services, keep int }{
 		"few":                {10, 3, 10},
-		"many of one":        {5000, 1, api.ReceiptMax / 2},
-		"many of ten":        {5000, 10, api.ReceiptMax / 20},
+		"many of one":        {600, 1, api.ReceiptMax / 2},
+		"many of ten":        {600, 10, api.ReceiptMax / 20},
 		"one of each, never": {3, 10 * api.ReceiptMax, 1},
 		"none":               {0, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var list []api.ProcessReceipt
-			for i := range c.have {
-				list = append(list, api.ProcessReceipt{Process: api.ProcessID(fmt.Sprint("p", i))})
+			s, began := state.New(), time.Unix(1000, 0)
+			entries := []state.Entry{{Command: state.CreateApp{App: api.App{Name: "shop"}}}}
+			for i := range 2 * c.have {
+				q := api.Process{ID: api.ProcessID(fmt.Sprint("p", i)), App: "shop", Service: "web", Kind: api.KindService, Release: "R2"}
+				if i%2 == 0 {
+					q.Release, q.DrainSince = "R1", began
+				}
+				entries = append(entries, state.Entry{At: began, Command: state.CreateProcess{Process: q}})
 			}
-			if more := shorten(&list, c.services); len(list) != c.keep || more != c.have-c.keep {
-				t.Errorf("%d are listed and %d more, want %d of %d", len(list), more, c.keep, c.have)
+			s.ApplyAll(1, entries)
+			p := &pass{v: s.View(), app: &api.App{Name: "shop"}}
+			r := p.serviceReceipt(&api.Deployment{Release: "R2", Created: began}, "web", 0, listedOf(c.services))
+			got, more := [4]int{len(r.Started), r.MoreStarted, len(r.Stopped), r.MoreStopped}, c.have-c.keep
+			if want := [4]int{c.keep, more, c.keep, more}; got != want {
+				t.Errorf("started and more, stopped and more: %v, want %v", got, want)
 			}
 		})
 	}
