@@ -38,6 +38,9 @@ func (s *Store) keepFormat(format uint32) {
 // it is lower, which is safe.
 func (s *Store) encode(entries []state.Entry) ([]byte, error) {
 	d, v := s.cfg.schema, s.View()
+	if v.Format() == d.Newest {
+		return d.EncodeFor(d.Newest, entries)
+	}
 	for i, e := range entries {
 		format, what := d.Needs(e.Command)
 		if format <= v.Format() {

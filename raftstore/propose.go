@@ -148,6 +148,11 @@ func (s *Store) submit(ctx context.Context, p proposal) error {
 	select {
 	case s.proposals <- p:
 		return nil
+	default: // the other select locks channels that all callers share
+	}
+	select {
+	case s.proposals <- p:
+		return nil
 	case <-ctx.Done():
 		return api.Errorf(api.CodeUnavailable, "the change was not proposed: %w", context.Cause(ctx))
 	case <-s.closed:
