@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -247,6 +248,7 @@ func TestReplicaProcess(t *testing.T) {
 	if dir == "" {
 		t.Skip("the benchmark runs it")
 	}
+	debug.SetGCPercent(200) // as in a server
 	open := openStore
 	if os.Getenv(plainEnv) != "" {
 		open = openPlain
