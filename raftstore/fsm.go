@@ -18,6 +18,8 @@ import (
 type fsm struct {
 	state   *state.State
 	publish func(*state.View, []state.Result)
+	// applying is hub.applying; may be nil.
+	applying func() (quiet bool, done func())
 	// restored receives a state that replaced the previous one; may be nil.
 	restored func(*state.View)
 	// raised receives the format of the rack when it has changed; may be nil.
@@ -44,6 +46,11 @@ func (m *fsm) Apply(l *raft.Log) any {
 		err = fmt.Errorf("raft log %d: %w", l.Index, err)
 		m.failed.set(err)
 		return err
+	}
+	if m.applying != nil {
+		quiet, done := m.applying()
+		defer done()
+		m.state.Quiet = quiet
 	}
 	before := m.state.View().Format()
 	results := m.state.ApplyAll(l.Index, entries)

@@ -26,6 +26,10 @@ type Update struct {
 
 // hub publishes views. Its zero value is ready.
 type hub struct {
+	// quiet is held while an entry is applied, so that nobody subscribes to events that are being left out. It is
+	// taken before mu.
+	quiet sync.Mutex
+
 	mu      sync.Mutex
 	current *state.View
 	moved   chan struct{} // closed and replaced whenever current moves
@@ -45,6 +49,20 @@ func (h *hub) view() *state.View {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.current
+}
+
+// applying is called before an entry is applied, and done after it was published. quiet means that no subscriber reads
+// its events.
+func (h *hub) applying() (quiet bool, done func()) {
+	h.quiet.Lock()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for s := range h.subs {
+		if s.keep == nil {
+			return false, h.quiet.Unlock
+		}
+	}
+	return true, h.quiet.Unlock
 }
 
 // publish makes v current.
@@ -84,19 +102,21 @@ func (h *hub) publishLocked(v *state.View, results []state.Result) {
 	}
 }
 
-// add merges results into the pending update.
+// add merges the results of one Raft entry, which share their changes, into the pending update.
 func (s *subscriber) add(v *state.View, results []state.Result) {
 	if s.pending == nil {
 		s.pending = &Update{}
 	}
 	s.pending.View = v
-	for i := range results {
-		if s.keep != nil {
-			s.pending.Changes.Merge(s.keep(results[i].Changes))
-			continue
+	switch {
+	case len(results) == 0:
+	case s.keep != nil:
+		s.pending.Changes.Merge(s.keep(results[0].Changes))
+	default:
+		s.pending.Changes.Merge(results[0].Changes)
+		for i := range results {
+			s.pending.Events = append(s.pending.Events, results[i].Events...)
 		}
-		s.pending.Changes.Merge(results[i].Changes)
-		s.pending.Events = append(s.pending.Events, results[i].Events...)
 	}
 	if over := len(s.pending.Events) - eventsMax; over > 0 {
 		s.pending.Events = append([]api.Event(nil), s.pending.Events[over:]...)
@@ -130,6 +150,10 @@ func (h *hub) next(ctx context.Context, after uint64) (*state.View, error) {
 func (h *hub) subscribe(ctx context.Context, keep func(state.Changes) state.Changes) (*state.View, <-chan Update) {
 	s := &subscriber{wake: make(chan struct{}, 1), keep: keep}
 	out := make(chan Update)
+	if keep == nil {
+		h.quiet.Lock()
+		defer h.quiet.Unlock()
+	}
 	h.mu.Lock()
 	if h.subs == nil {
 		h.subs = map[*subscriber]bool{}

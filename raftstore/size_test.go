@@ -38,11 +38,11 @@ func TestOneDecisionThatIsTooLargeIsLeftOut(t *testing.T) {
 func TestAReportOfAnyLengthIsStored(t *testing.T) {
 	s := open(t, t.TempDir(), true)
 	g := api.Group{Key: api.ServiceKey{App: "shop", Service: "web"}, Release: "R1"}
-	report := state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{}}
+	statuses := map[api.ProcessID]api.ProcessStatus{}
 	for i := range 1000 {
 		id := api.ProcessID(fmt.Sprint("p", i))
 		g.Copies = append(g.Copies, api.Copy{ID: id, Slot: i + 1, Node: "n1"})
-		report.Statuses[id] = api.ProcessStatus{State: api.StateRunning, Message: strings.Repeat("m", 1000)}
+		statuses[id] = api.ProcessStatus{State: api.StateRunning, Message: strings.Repeat("m", 1000)}
 	}
 	results, err := s.ProposeEach(t.Context(), []state.Entry{
 		{Command: state.RegisterNode{Node: api.Node{ID: "n1", Name: "one", Capacity: api.Amount{CPU: 1, Memory: 1}}}},
@@ -51,7 +51,7 @@ func TestAReportOfAnyLengthIsStored(t *testing.T) {
 		{Command: state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}}},
 		{Command: state.SetWant{Key: g.Key, Want: []api.Want{{Release: "R1", Count: 1000}}}},
 		{Command: state.ApplyPlan{Place: []api.Group{g}}},
-		{Command: report},
+		{Command: state.Reporting("n1", statuses)},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -163,7 +163,7 @@ func (s *Store) start() error {
 			return fmt.Errorf("bootstrap: %w", err)
 		}
 	}
-	m := &fsm{state: state.New(), publish: s.hub.publish, restored: s.hub.restored,
+	m := &fsm{state: state.New(), publish: s.hub.publish, applying: s.hub.applying, restored: s.hub.restored,
 		raised: s.keepFormat, schema: s.cfg.schema}
 	s.fsm = m
 	s.hub.publish(m.state.View(), nil)

@@ -139,12 +139,54 @@ func TestConcurrentProposalsAndSubscription(t *testing.T) {
 	}
 }
 
+// TestEventsOfProcessesAreForSubscribers: they are not made while nobody reads them, and a subscriber gets each from
+// its view on.
+func TestEventsOfProcessesAreForSubscribers(t *testing.T) {
+	s := open(t, t.TempDir(), true)
+	g := api.Group{Key: api.ServiceKey{App: "shop", Service: "web"}, Release: "R1", Copies: []api.Copy{{ID: "p1", Slot: 1, Node: "n1"}}}
+	results, err := s.ProposeEach(t.Context(), []state.Entry{
+		{Command: state.RegisterNode{Node: api.Node{ID: "n1", Name: "one", Capacity: api.Amount{CPU: 1, Memory: 1}}}},
+		{Command: state.CreateApp{App: api.App{Name: "shop"}}},
+		{Command: state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{{Name: "web"}}}}},
+		{Command: state.SetWant{Key: g.Key, Want: []api.Want{{Release: "R1", Count: 1}}}},
+		{Command: state.ApplyPlan{Place: []api.Group{g}}},
+	})
+	if _, placed := s.View().Process("p1"); err != nil || !placed || len(results[4].Events) > 0 {
+		t.Fatalf("placed: %v, with the results %+v, %v", placed, results, err)
+	}
+	var flapping sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	defer flapping.Wait()
+	defer stop()
+	flapping.Go(func() { // each entry has one event
+		for ids := []api.ProcessID{"p1"}; ctx.Err() == nil; {
+			_, _ = s.Propose(ctx, state.Entry{Command: state.SetReady{Ready: ids}}) // fails when ctx ends
+			_, _ = s.Propose(ctx, state.Entry{Command: state.SetReady{Unready: ids}})
+		}
+	})
+	for range 50 {
+		listening, leave := context.WithCancel(ctx)
+		v, updates := s.Subscribe(listening)
+		if u := <-updates; len(u.Events)+u.Lost != int(u.View.Index()-v.Index()) {
+			t.Errorf("from entry %d to %d, the events are %+v", v.Index(), u.View.Index(), u.Events)
+		}
+		leave()
+		for range updates { // until the subscription has ended
+		}
+	}
+}
+
 // TestEveryCommandSurvivesTheLog: a command is the same after it was written to the log and read again. All its fields
 // have values, also behind pointers and in maps and lists.
 func TestEveryCommandSurvivesTheLog(t *testing.T) {
 	for name, k := range codec.Current.Kinds {
 		v := reflect.New(k.Typ)
 		fill(v.Elem(), 3)
+		if u, ok := v.Interface().(*state.UpdateProcesses); ok { // a report has only one of its two forms
+			var status api.ProcessStatus
+			fill(reflect.ValueOf(&status).Elem(), 3)
+			*u = state.Reporting(u.Node, map[api.ProcessID]api.ProcessStatus{"p1": status})
+		}
 		in := []state.Entry{{Request: "r", At: time.Unix(3, 4).UTC(), Actor: "ann", Reason: "why", Command: v.Elem().Interface().(state.Command)}}
 		b, err := codec.Encode(in)
 		if err != nil {

@@ -119,7 +119,11 @@ func (k refusalKind) scarce() bool { return k == notEnough || k == portTaken || 
 // ending returns the processes of a node that are about to end, including those that this plan evicts.
 func (r *run) ending(i int32) []*api.Process {
 	var out []*api.Process
-	for p := range r.state.ProcessesOn(r.cluster.ids[i]) {
+	on := r.state.TransientOn
+	if r.promised[i] { // only such a node has victims
+		on = r.state.ProcessesOn
+	}
+	for p := range on(r.cluster.ids[i]) {
 		if p.Desired != api.DesiredRun || r.victims[p.ID] {
 			out = append(out, p)
 		}

@@ -22,6 +22,8 @@ type State interface {
 	Pool(name api.PoolName) (*api.Pool, bool)
 	// ProcessesOn iterates over the live processes of a node, in ID order.
 	ProcessesOn(node api.NodeID) iter.Seq[*api.Process]
+	// TransientOn is ProcessesOn without the copies of services that are meant to keep running. It is much faster.
+	TransientOn(node api.NodeID) iter.Seq[*api.Process]
 	// Service returns an active service.
 	Service(k api.ServiceKey) (*api.Service, bool)
 	// Spec returns the spec of a service in a release.
@@ -266,7 +268,7 @@ func builtOn(s State, k api.ServiceKey) api.NodeID {
 // busyBuilding returns a reason if a node already runs the most builds allowed.
 func (r *run) busyBuilding(node api.NodeID) string {
 	n := r.builds[node]
-	for p := range r.state.ProcessesOn(node) {
+	for p := range r.state.TransientOn(node) {
 		if p.Kind == api.KindBuild {
 			n++
 		}

@@ -100,6 +100,7 @@ func (r *replica) log(cmds []state.Command) {
 		decoded := time.Now()
 		r.encoding, r.decoding, r.bytes = r.encoding+encoded.Sub(began), r.decoding+decoded.Sub(encoded), r.bytes+len(b)
 		r.index++
+		r.state.Quiet = true // as in a server whose events nobody follows
 		for _, r1 := range r.state.ApplyAll(r.index, entries) {
 			if r1.Err != nil || len(r1.Dropped) > 0 {
 				r.t.Fatalf("a command was refused: %v %v", r1.Err, r1.Dropped)
@@ -123,7 +124,7 @@ func (r *replica) start() {
 	}
 	var reports, marks []state.Command
 	for _, node := range slices.Sorted(maps.Keys(on)) {
-		reports = append(reports, state.UpdateProcesses{Node: node, Statuses: on[node]})
+		reports = append(reports, state.Reporting(node, on[node]))
 	}
 	r.log(reports)
 	for part := range slices.Chunk(ready, 1000) {

@@ -165,9 +165,9 @@ func TestLoopKeepsTheEarliestWakeUp(t *testing.T) {
 		f.lead(f.loop(map[api.NodeID]time.Time{}), func() {
 			synctest.Wait()
 			for p := range f.View().LiveProcesses() {
-				f.must(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{
+				f.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
 					p.ID: {State: api.StateRunning, Health: api.HealthHealthy, Started: time.Now()},
-				}})
+				}))
 			}
 			for i := range 9 { // changes of other apps
 				time.Sleep(200 * time.Millisecond) // virtual

@@ -47,7 +47,7 @@ func (c *largeRack) agents() {
 	v := c.state.View()
 	for i := range c.nodes {
 		node := api.NodeID(fmt.Sprint("n", i))
-		report := state.UpdateProcesses{Node: node, Statuses: map[api.ProcessID]api.ProcessStatus{}}
+		statuses := map[api.ProcessID]api.ProcessStatus{}
 		for p := range v.ProcessesOn(node) {
 			status := p.Observed
 			switch {
@@ -58,10 +58,10 @@ func (c *largeRack) agents() {
 			default:
 				continue
 			}
-			report.Statuses[p.ID] = status
+			statuses[p.ID] = status
 		}
-		if len(report.Statuses) > 0 {
-			c.apply(report)
+		if len(statuses) > 0 {
+			c.apply(state.Reporting(node, statuses))
 		}
 		if n, _ := v.Node(node); n.RoutesAcked != v.RoutesVersion() {
 			c.apply(state.AckRoutes{Node: node, Version: v.RoutesVersion()})

@@ -72,7 +72,7 @@ func (a *fakeAgent) run(ctx context.Context) {
 				}
 			}
 			if len(statuses) > 0 && n.Status == api.NodeReady {
-				a.propose(ctx, state.UpdateProcesses{Node: n.ID, Statuses: statuses})
+				a.propose(ctx, state.Reporting(n.ID, statuses))
 			}
 			if n.Router && n.RoutesAcked < v.RoutesVersion() {
 				a.propose(ctx, state.AckRoutes{Node: n.ID, Version: v.RoutesVersion()})

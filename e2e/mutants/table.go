@@ -63,7 +63,7 @@ var Mutants = []Mutant{
 	{"a snapshot forgets a table", "raftstore/state/view/snapshot.go",
 		"\t\tplain(c, \"request\", &c.requests),\n", "",
 		property("./raftstore/state", "TestReplicasStayEqual")},
-	{"give back what was never taken", "raftstore/state/view/change.go", "\t\tc.reserve(old, -1)\n", "",
+	{"give back what was never taken", "raftstore/state/view/processes.go", "\t\tc.reserve(old, -1)\n", "",
 		property("./raftstore/state", "TestReplicasStayEqual")},
 	{"write to the tables of a view", "raftstore/state/view/copies.go", "\tif t.tx != c.tx {\n\t\tt = &tally{",
 		"\tif t.tx == 0 {\n\t\tt = &tally{", property("./raftstore/state", "TestReplicasStayEqual")},

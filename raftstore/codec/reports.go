@@ -3,12 +3,9 @@ package codec
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"reflect"
-	"slices"
-	"time"
 
 	"slipway/api"
+	"slipway/raftstore/processes"
 	"slipway/raftstore/state"
 )
 
@@ -25,17 +22,16 @@ func encodeReports(u state.UpdateProcesses) ([]byte, error) {
 	w := &writer{b: make([]byte, 0, 48*len(u.Statuses)+32)}
 	w.text(string(u.Node))
 	w.number(uint64(len(u.Statuses)))
-	for _, id := range slices.Sorted(maps.Keys(u.Statuses)) {
-		w.text(string(id))
-		status := u.Statuses[id]
-		if usual(&status) {
+	for _, r := range u.Statuses {
+		w.text(string(r.Process))
+		if r.Other == nil {
 			w.text("")
-			w.text(status.Addr)
-			w.signed(status.Started.UnixNano())
-			w.signed(status.Healthy.UnixNano())
+			w.text(r.Addr)
+			w.signed(r.Started)
+			w.signed(r.Healthy)
 			continue
 		}
-		doc, err := json.Marshal(status)
+		doc, err := json.Marshal(r.Other)
 		if err != nil {
 			return nil, err
 		}
@@ -44,38 +40,23 @@ func encodeReports(u state.UpdateProcesses) ([]byte, error) {
 	return w.b, nil
 }
 
-// usual reports whether a process runs and is healthy, and nothing else is to say.
-func usual(s *api.ProcessStatus) bool {
-	if s.State != api.StateRunning || s.Health != api.HealthHealthy ||
-		!inNanoseconds(s.Started) || !inNanoseconds(s.Healthy) {
-		return false
-	}
-	rest := *s
-	rest.State, rest.Health, rest.Addr, rest.Started, rest.Healthy = 0, "", "", time.Time{}, time.Time{}
-	return reflect.ValueOf(&rest).Elem().IsZero()
-}
-
-// inNanoseconds reports whether a time can be written as ns since 1970. The zero time cannot.
-func inNanoseconds(t time.Time) bool { return t.Equal(time.Unix(0, t.UnixNano())) }
-
 // decodeReports reads what encodeReports wrote.
 func decodeReports(b []byte, docs *bodies) (state.UpdateProcesses, error) {
 	r := &reader{b: b}
 	u := state.UpdateProcesses{Node: api.NodeID(r.text())}
-	n := r.count(4)
-	u.Statuses = make(map[api.ProcessID]api.ProcessStatus, n)
-	for ; n > 0 && r.err == nil; n-- {
-		id := api.ProcessID(r.text())
-		var s api.ProcessStatus
-		if doc := r.text(); len(doc) > 0 {
-			if err := docs.next(doc, &s); err != nil {
-				return u, fmt.Errorf("process %s: %w", id, err)
-			}
-		} else {
-			s = api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Addr: string(r.text()),
-				Started: time.Unix(0, r.signed()).UTC(), Healthy: time.Unix(0, r.signed()).UTC()}
+	u.Statuses = make(processes.Reports, r.count(4))
+	for i := 0; i < len(u.Statuses) && r.err == nil; i++ {
+		s := &u.Statuses[i]
+		s.Process = api.ProcessID(r.text())
+		doc := r.text()
+		if len(doc) == 0 {
+			s.Addr, s.Started, s.Healthy = string(r.text()), r.signed(), r.signed()
+			continue
 		}
-		u.Statuses[id] = s
+		s.Other = &api.ProcessStatus{}
+		if err := docs.next(doc, s.Other); err != nil {
+			return u, fmt.Errorf("process %s: %w", s.Process, err)
+		}
 	}
 	if r.err == nil && len(r.b) > 0 {
 		r.err = errCut

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 
+	"slipway/api"
+	"slipway/raftstore/processes"
 	"slipway/raftstore/state"
 )
 
@@ -46,6 +48,9 @@ func HasLate(t reflect.Type) bool {
 func FieldsOf(
 	t reflect.Type, path string, inside map[reflect.Type]bool, visit func(path string, f reflect.StructField),
 ) {
+	if t == reflect.TypeFor[processes.Reports]() { // their JSON has only the statuses
+		t = reflect.TypeFor[api.ProcessStatus]()
+	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 		FieldsOf(t.Elem(), path, inside, visit)

@@ -1,4 +1,5 @@
-// Package processes has sorted sets of processes that share memory with their earlier versions.
+// Package processes has sorted sets of processes that share memory with their earlier versions, and what nodes report
+// about processes.
 package processes
 
 import (
@@ -9,6 +10,30 @@ import (
 	"slipway/api"
 )
 
+// Assigned is what the node of a process has to do with it. Unlike the process, it stays the same when the node reports
+// and when the process becomes ready. So the set of a node, which has these, rarely changes.
+type Assigned struct {
+	ID      api.ProcessID
+	Desired api.Desired
+	// Transient means that the process is not a copy of a service that is meant to keep running.
+	Transient bool
+}
+
+// AssignedOf returns what the node of a process has to do with it.
+func AssignedOf(p *api.Process) Assigned {
+	return Assigned{p.ID, p.Desired, p.Kind != api.KindService || p.Desired != api.DesiredRun}
+}
+
+// Member is what a set has of each process.
+type Member interface{ *api.Process | *Assigned }
+
+func idOf[T Member](m T) api.ProcessID {
+	if p, ok := any(m).(*api.Process); ok {
+		return p.ID
+	}
+	return any(m).(*Assigned).ID
+}
+
 // Set has processes, sorted by ID: all of the rack, those of a service, or the live ones of a node. It is a B-tree with
 // all processes in its leaves. A change of the state has a number, tx. It copies each page that it writes to, once, and
 // owns the pages that have its number, so earlier versions of a set never change. The zero value is an empty set.
@@ -16,29 +41,29 @@ import (
 // A rack may have a million processes, and each is in three sets. So an entry has no key but a number derived from the
 // ID, and a search compares numbers that are next to each other in memory. The IDs of a plan ascend; for them, pages
 // are filled instead of split in half.
-type Set struct {
+type Set[T Member] struct {
 	tx    uint64
-	root  *page // nil when empty
+	root  *page[T] // nil when empty
 	count int
 }
 
 // page is a leaf with entries, or a branch with children.
-type page struct {
+type page[T Member] struct {
 	tx       uint64
-	entries  []entry
-	children []child
+	entries  []entry[T]
+	children []child[T]
 }
 
-type entry struct {
+type entry[T Member] struct {
 	code    uint64
-	process *api.Process
+	process T
 }
 
 // child is a page below a branch, with a lower bound for its IDs. Only the first child may have lower IDs.
-type child struct {
+type child[T Member] struct {
 	code uint64
 	id   api.ProcessID
-	page *page
+	page *page[T]
 }
 
 // pageMax is the maximum number of entries or children of a page.
@@ -50,14 +75,11 @@ const codeLetters = 12
 // ambiguous is the bit of a code that several IDs may have.
 const ambiguous = 1
 
-// New returns an empty set that a change owns.
-func New(tx uint64) *Set { return &Set{tx: tx} }
-
 // Len returns the number of processes.
-func (r *Set) Len() int { return r.count }
+func (r *Set[T]) Len() int { return r.count }
 
 // OwnedBy reports whether a change may write to the set.
-func (r *Set) OwnedBy(tx uint64) bool { return r.tx == tx }
+func (r *Set[T]) OwnedBy(tx uint64) bool { return r.tx == tx }
 
 // codeOf derives a number from an ID. Numbers sort like their IDs. An even number stands for exactly one ID, and all
 // IDs that the rack generates have one. So a search need not read the IDs themselves, which are rarely in the cache of
@@ -87,7 +109,7 @@ func codeOf(id api.ProcessID) uint64 {
 
 // seek returns the position of an ID among the entries of a leaf, or the position to insert it. It reads the page from
 // its beginning, because the processor then fetches all of it at once. A binary search waits for each part in turn.
-func (p *page) seek(code uint64, id api.ProcessID) (at int, found bool) {
+func (p *page[T]) seek(code uint64, id api.ProcessID) (at int, found bool) {
 	for i, e := range p.entries {
 		switch {
 		case e.code < code:
@@ -95,8 +117,8 @@ func (p *page) seek(code uint64, id api.ProcessID) (at int, found bool) {
 			return i, false
 		case code&ambiguous == 0:
 			return i, true
-		case e.process.ID >= id:
-			return i, e.process.ID == id
+		case idOf(e.process) >= id:
+			return i, idOf(e.process) == id
 		}
 	}
 	return len(p.entries), false
@@ -104,7 +126,7 @@ func (p *page) seek(code uint64, id api.ProcessID) (at int, found bool) {
 
 // below returns which child of a branch an ID belongs to. It reads the page as seek does, but from its end, where a
 // plan adds processes.
-func (p *page) below(code uint64, id api.ProcessID) int {
+func (p *page[T]) below(code uint64, id api.ProcessID) int {
 	for i := len(p.children) - 1; i > 0; i-- {
 		if k := &p.children[i]; k.code < code || k.code == code && (code&ambiguous == 0 || k.id <= id) {
 			return i
@@ -114,7 +136,7 @@ func (p *page) below(code uint64, id api.ProcessID) int {
 }
 
 // Get returns a process.
-func (r *Set) Get(id api.ProcessID) (*api.Process, bool) {
+func (r *Set[T]) Get(id api.ProcessID) (T, bool) {
 	p, code := r.root, codeOf(id)
 	if p == nil {
 		return nil, false
@@ -130,15 +152,15 @@ func (r *Set) Get(id api.ProcessID) (*api.Process, bool) {
 }
 
 // All iterates over the processes.
-func (r *Set) All() iter.Seq[*api.Process] {
-	return func(yield func(*api.Process) bool) {
+func (r *Set[T]) All() iter.Seq[T] {
+	return func(yield func(T) bool) {
 		if r.root != nil {
 			r.root.each(yield)
 		}
 	}
 }
 
-func (p *page) each(yield func(*api.Process) bool) bool {
+func (p *page[T]) each(yield func(T) bool) bool {
 	for i := range p.entries {
 		if !yield(p.entries[i].process) {
 			return false
@@ -153,23 +175,23 @@ func (p *page) each(yield func(*api.Process) bool) bool {
 }
 
 // Own returns a set that the change may write to.
-func (r *Set) Own(tx uint64) *Set {
+func (r *Set[T]) Own(tx uint64) *Set[T] {
 	if r.tx == tx {
 		return r
 	}
-	return &Set{tx: tx, root: r.root, count: r.count}
+	return &Set[T]{tx: tx, root: r.root, count: r.count}
 }
 
 // Own returns a page that the change may write to, with room for one more element.
-func (p *page) own(tx uint64) *page {
+func (p *page[T]) own(tx uint64) *page[T] {
 	if p.tx == tx {
 		return p
 	}
-	q := &page{tx: tx}
+	q := &page[T]{tx: tx}
 	if p.children != nil {
-		q.children = append(make([]child, 0, roomFor(len(p.children))), p.children...)
+		q.children = append(make([]child[T], 0, roomFor(len(p.children))), p.children...)
 	} else {
-		q.entries = append(make([]entry, 0, roomFor(len(p.entries))), p.entries...)
+		q.entries = append(make([]entry[T], 0, roomFor(len(p.entries))), p.entries...)
 	}
 	return q
 }
@@ -189,50 +211,51 @@ func insert[T any](all []T, at int, x T) []T {
 }
 
 // Put adds a process to a set that the change owns, or replaces the one with the same ID.
-func (r *Set) Put(p *api.Process) {
+func (r *Set[T]) Put(p T) {
 	if r.root == nil {
-		r.root = &page{tx: r.tx}
+		r.root = &page[T]{tx: r.tx}
 	}
 	r.root = r.root.own(r.tx)
-	if next := r.root.put(r, entry{codeOf(p.ID), p}); next.page != nil {
-		r.root = &page{tx: r.tx, children: append(make([]child, 0, roomFor(1)), child{page: r.root}, next)}
+	id := idOf(p)
+	if next := r.root.put(r, id, entry[T]{codeOf(id), p}); next.page != nil {
+		r.root = &page[T]{tx: r.tx, children: append(make([]child[T], 0, roomFor(1)), child[T]{page: r.root}, next)}
 	}
 }
 
 // Put adds a process below a page, and returns the new page if the page was split.
-func (p *page) put(r *Set, e entry) child {
+func (p *page[T]) put(r *Set[T], id api.ProcessID, e entry[T]) child[T] {
 	if p.children == nil {
-		return p.putEntry(r, e)
+		return p.putEntry(r, id, e)
 	}
-	at := p.below(e.code, e.process.ID)
+	at := p.below(e.code, id)
 	below := p.children[at].page.own(r.tx)
 	p.children[at].page = below
-	next := below.put(r, e)
+	next := below.put(r, id, e)
 	if next.page == nil {
-		return child{}
+		return child[T]{}
 	}
 	left, right := insertOrCut(p.children, at+1, next)
 	p.children = left
 	if right == nil {
-		return child{}
+		return child[T]{}
 	}
-	return child{right[0].code, right[0].id, &page{tx: r.tx, children: right}}
+	return child[T]{right[0].code, right[0].id, &page[T]{tx: r.tx, children: right}}
 }
 
 // putEntry is put for a leaf.
-func (p *page) putEntry(r *Set, e entry) child {
-	at, found := p.seek(e.code, e.process.ID)
+func (p *page[T]) putEntry(r *Set[T], id api.ProcessID, e entry[T]) child[T] {
+	at, found := p.seek(e.code, id)
 	if found {
 		p.entries[at] = e
-		return child{}
+		return child[T]{}
 	}
 	r.count++
 	left, right := insertOrCut(p.entries, at, e)
 	p.entries = left
 	if right == nil {
-		return child{}
+		return child[T]{}
 	}
-	return child{right[0].code, right[0].process.ID, &page{tx: r.tx, entries: right}}
+	return child[T]{right[0].code, idOf(right[0].process), &page[T]{tx: r.tx, entries: right}}
 }
 
 // insertOrCut inserts x into the elements of a page. A full page is split in half first. But if x comes last, the page
@@ -254,7 +277,7 @@ func insertOrCut[T any](all []T, at int, x T) (left, right []T) {
 }
 
 // Drop removes a process from a set that the change owns, if it is there.
-func (r *Set) Drop(id api.ProcessID) {
+func (r *Set[T]) Drop(id api.ProcessID) {
 	if _, ok := r.Get(id); !ok {
 		return
 	}
@@ -270,7 +293,7 @@ func (r *Set) Drop(id api.ProcessID) {
 }
 
 // Drop removes a process below a page; the process must be there.
-func (p *page) drop(tx uint64, code uint64, id api.ProcessID) {
+func (p *page[T]) drop(tx uint64, code uint64, id api.ProcessID) {
 	if p.children == nil {
 		at, _ := p.seek(code, id)
 		p.entries = slices.Delete(p.entries, at, at+1)
@@ -291,10 +314,10 @@ func (p *page) drop(tx uint64, code uint64, id api.ProcessID) {
 	}
 }
 
-func (p *page) size() int { return len(p.entries) + len(p.children) }
+func (p *page[T]) size() int { return len(p.entries) + len(p.children) }
 
 // join merges a child with the next one, if the result is not too full.
-func (p *page) join(tx uint64, at int) {
+func (p *page[T]) join(tx uint64, at int) {
 	next := p.children[at+1]
 	if p.children[at].page.size()+next.page.size() > pageMax*3/4 {
 		return

@@ -52,7 +52,7 @@ func TestCodesSortAsIDs(t *testing.T) {
 // TestSet compares a process set with a map over many changes. No change may modify the set from before it.
 func TestSet(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, model := &Set{}, map[api.ProcessID]*api.Process{}
+		r, model := &Set[*api.Process]{}, map[api.ProcessID]*api.Process{}
 		for tx := range rapid.IntRange(1, 30).Draw(t, "changes") {
 			before, kept := r, slices.Collect(r.All())
 			r = r.Own(uint64(tx + 1))
@@ -89,7 +89,7 @@ func TestSet(t *testing.T) {
 	})
 }
 
-func compareSet(t *rapid.T, r *Set, model map[api.ProcessID]*api.Process) {
+func compareSet(t *rapid.T, r *Set[*api.Process], model map[api.ProcessID]*api.Process) {
 	got := slices.Collect(r.All())
 	if len(got) != len(model) || r.count != len(model) {
 		t.Fatalf("%d processes, a count of %d, want %d", len(got), r.count, len(model))
@@ -108,7 +108,7 @@ func compareSet(t *rapid.T, r *Set, model map[api.ProcessID]*api.Process) {
 }
 
 // checkPage checks that this page and those below it have a valid number of elements.
-func checkPage(t *rapid.T, p *page, root bool) {
+func checkPage(t *rapid.T, p *page[*api.Process], root bool) {
 	if n := p.size(); n == 0 || n > pageMax || cap(p.entries) > pageMax || cap(p.children) > pageMax || root && p.children != nil && n < 2 {
 		t.Fatalf("a page has %d entries and %d children", len(p.entries), len(p.children))
 	}

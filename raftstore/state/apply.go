@@ -18,6 +18,8 @@ import (
 type State struct {
 	view *View
 	tx   uint64 // of the last change
+	// Quiet means that nobody reads the events in results. Those that the state does not keep may then be left out.
+	Quiet bool
 }
 
 // New returns an empty state.
@@ -37,7 +39,8 @@ type Result struct {
 	// Dropped lists the parts of the command that were no longer valid, one sentence each.
 	Dropped []string
 	// Value is what the command returns, such as the ID of a new release.
-	Value   string
+	Value string
+	// Changes are those of all entries that were applied together. Their results share them.
 	Changes Changes
 	Events  []api.Event
 }
@@ -46,45 +49,51 @@ type Result struct {
 // must increase.
 func (s *State) Apply(index uint64, e Entry) Result {
 	s.tx++
-	r, _ := s.apply(index, e, new(change), false)
+	r, _ := s.apply(index, e, new(change), Changes{}, false)
 	return r
 }
 
-// ApplyAll applies the entries of one Raft entry, in order. The result is that of Apply for each of them, but the
-// states in between cannot be read. So the entries share their copies of tables, which saves work.
+// ApplyAll applies the entries of one Raft entry, in order. The effect is that of Apply for each of them, but the
+// states in between cannot be read. So the entries share their copies of tables and their changes, which saves work.
 func (s *State) ApplyAll(index uint64, entries []Entry) []Result {
 	before, results := s.view, make([]Result, len(entries))
 	s.tx++
+	var all Changes
 	c, last := new(change), new(change)
 	for i, e := range entries {
-		r, clean := s.apply(index, e, c, i > 0)
+		r, clean := s.apply(index, e, c, all, i > 0)
 		if !clean {
 			s.view = before
-			return s.applyEach(index, entries)
+			all = s.applyEach(index, entries, results)
+			break
 		}
-		results[i] = r
+		results[i], all = r, r.Changes
 		c, last = last, c // the state is in last; nobody reads the one before
 	}
-	return results
-}
-
-// applyEach is ApplyAll with separate copies of tables for each entry.
-func (s *State) applyEach(index uint64, entries []Entry) []Result {
-	results := make([]Result, len(entries))
-	for i, e := range entries {
-		results[i] = s.Apply(index, e)
+	for i := range results {
+		results[i].Changes = all
 	}
 	return results
 }
 
-// apply applies an entry, and c then has the state. With joined, it writes to the same copies of tables as the entry
-// before, whose state nobody can read. clean is false if it was rejected after it had written to them.
-func (s *State) apply(index uint64, e Entry, c *change, joined bool) (r Result, clean bool) {
-	c.begin(s, index, e)
+// applyEach applies entries with separate copies of tables for each, and returns their changes.
+func (s *State) applyEach(index uint64, entries []Entry, results []Result) (all Changes) {
+	for i, e := range entries {
+		results[i] = s.Apply(index, e)
+		all.Merge(results[i].Changes)
+	}
+	return all
+}
+
+// apply applies an entry, and c then has the state. It adds its changes to those before. With joined, it writes to the
+// same copies of tables as the entry before, whose state nobody can read. clean is false if it was rejected after it
+// had written to them.
+func (s *State) apply(index uint64, e Entry, c *change, before Changes, joined bool) (r Result, clean bool) {
+	c.begin(s, index, e, before)
 	if e.Request != "" {
 		if o, known := c.Outcome(e.Request); known {
 			s.view = &c.View
-			return Result{Err: o.Err, Duplicate: true, Value: o.Value}, true
+			return Result{Err: o.Err, Duplicate: true, Value: o.Value, Changes: before}, true
 		}
 	}
 	err := c.apply(e.Command)
@@ -92,7 +101,7 @@ func (s *State) apply(index uint64, e Entry, c *change, joined bool) (r Result, 
 		if joined && c.Wrote() {
 			return r, false
 		}
-		c.begin(s, index, e) // discard what a rejected command wrote before it failed
+		c.begin(s, index, e, before) // discard what a rejected command wrote before it failed
 	}
 	c.keepEvents()
 	if e.Request != "" {
@@ -109,11 +118,16 @@ type change struct {
 	value   string   // what the command returns
 	// planned is the index of the state that the current plan was made from; 0 for no plan.
 	planned uint64
+	// unheard means that events about single processes would be neither kept nor read.
+	unheard bool
 }
 
 // begin starts to change the current state.
-func (c *change) begin(s *State, index uint64, e Entry) {
-	*c = change{Change: view.Change{At: e.At, Actor: e.Actor, Reason: e.Reason}}
+func (c *change) begin(s *State, index uint64, e Entry, before Changes) {
+	*c = change{
+		Change:  view.Change{At: e.At, Actor: e.Actor, Reason: e.Reason, Changes: before},
+		unheard: s.Quiet && !byUser(e.Actor),
+	}
 	c.Begin(s.view, index, s.tx)
 }
 

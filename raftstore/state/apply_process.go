@@ -61,15 +61,15 @@ func (c *change) retire(p *api.Process, reason string) {
 		next.Observed.State, next.Observed.Finished, next.Observed.Message = api.StateFailed, c.At,
 			"stopped before it was placed"
 	}
-	c.SaveProcess(next)
+	c.ReplaceProcess(p, &next)
 	c.Event("process.retired", p.App, string(p.ID), reason)
 }
 
 // updateProcesses stores the reports of an agent.
 func (c *change) updateProcesses(cmd UpdateProcesses) *api.Error {
-	c.Happened = slices.Grow(c.Happened, len(cmd.Statuses))
-	for _, id := range slices.Sorted(maps.Keys(cmd.Statuses)) {
-		status := cmd.Statuses[id]
+	c.expectEvents(len(cmd.Statuses))
+	for i := range cmd.Statuses {
+		id, status := cmd.Statuses[i].Process, cmd.Statuses[i].Status()
 		p, ok := c.Process(id)
 		switch {
 		case !ok:
@@ -101,11 +101,12 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	if !next.Live() {
 		next.Ready = false
 	}
-	moved := p.Observed.State != status.State
-	c.SaveProcess(next)
-	if moved {
+	c.ReplaceProcess(p, &next)
+	switch {
+	case c.unheard:
+	case p.Observed.State != status.State:
 		c.Event("process."+status.State.String(), p.App, string(p.ID), status.Message)
-	} else if p.Observed.Health != status.Health {
+	case p.Observed.Health != status.Health:
 		c.Event("process."+string(status.Health), p.App, string(p.ID), status.Message)
 	}
 }
@@ -126,28 +127,31 @@ func (c *change) lose(node api.NodeID, reason string) {
 }
 
 func (c *change) setReady(cmd SetReady) *api.Error {
-	c.Happened = slices.Grow(c.Happened, len(cmd.Ready))
+	c.expectEvents(len(cmd.Ready))
 	for _, id := range cmd.Ready {
 		if p, ok := c.Process(id); ok && p.Live() && p.Desired == api.DesiredRun && !p.Ready {
-			c.ready(*p, true, c.At)
+			c.ready(p, true, c.At)
 		}
 	}
 	for _, id := range cmd.Unready {
 		if p, ok := c.Process(id); ok && p.Ready {
-			c.ready(*p, false, p.ReadyAt)
+			c.ready(p, false, p.ReadyAt)
 		}
 	}
 	return nil
 }
 
-func (c *change) ready(p api.Process, ready bool, at time.Time) {
-	p.Ready, p.ReadyAt = ready, at
-	c.SaveProcess(p)
-	kind := "process.ready"
-	if !ready {
-		kind = "process.unready"
+func (c *change) ready(p *api.Process, ready bool, at time.Time) {
+	next := *p
+	next.Ready, next.ReadyAt = ready, at
+	c.ReplaceProcess(p, &next)
+	switch {
+	case c.unheard:
+	case ready:
+		c.Event("process.ready", p.App, string(p.ID), "")
+	default:
+		c.Event("process.unready", p.App, string(p.ID), "")
 	}
-	c.Event(kind, p.App, string(p.ID), "")
 }
 
 func (c *change) setDesired(cmd SetDesired) *api.Error {
@@ -167,7 +171,7 @@ func (c *change) setDesired(cmd SetDesired) *api.Error {
 		if m.Desired == api.DesiredStop {
 			next.DrainedAt = c.At
 		}
-		c.SaveProcess(next)
+		c.ReplaceProcess(p, &next)
 	}
 	return nil
 }
@@ -235,7 +239,7 @@ func (c *change) placeGroup(g *api.Group) {
 			}
 		}
 	}
-	c.Happened = slices.Grow(c.Happened, len(g.Copies))
+	c.expectEvents(len(g.Copies))
 	c.Changes.Expect(len(g.Copies))
 	for i := range g.Copies {
 		cp := &g.Copies[i]
@@ -284,7 +288,9 @@ func (c *change) placeCopy(g *placing, cp *api.Copy) string {
 		Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
 	}
 	c.SaveCopy(&g.live, p)
-	c.Event("process.assigned", p.App, string(p.ID), "node "+n.Name+": "+p.Cause)
+	if !c.unheard {
+		c.Event("process.assigned", p.App, string(p.ID), "node "+n.Name+": "+p.Cause)
+	}
 	return ""
 }
 

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	"slipway/raftstore/state/view"
@@ -26,6 +27,13 @@ func (c *change) keepEvents() {
 		}
 		kept++
 		c.KeepEvent(user, *e)
+	}
+}
+
+// expectEvents allocates room for the events of many processes.
+func (c *change) expectEvents(processes int) {
+	if !c.unheard {
+		c.Happened = slices.Grow(c.Happened, processes)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/apps"
 	"slipway/raftstore/nodes"
+	"slipway/raftstore/processes"
 )
 
 // A Command is a fact or an intent that every replica applies in the same order. Commands
@@ -106,7 +107,7 @@ type (
 	// illegal state changes, are dropped and listed in the result.
 	UpdateProcesses struct {
 		Node     api.NodeID
-		Statuses map[api.ProcessID]api.ProcessStatus
+		Statuses processes.Reports
 	}
 	// AckRoutes stores which routes the node's router serves.
 	AckRoutes struct {
@@ -188,6 +189,11 @@ type (
 		Services    []api.ServiceKey
 	}
 )
+
+// Reporting returns the command for what a node reports.
+func Reporting(node api.NodeID, statuses map[api.ProcessID]api.ProcessStatus) UpdateProcesses {
+	return UpdateProcesses{Node: node, Statuses: processes.ReportsOf(statuses)}
+}
 
 // DesiredMove is one step of a process towards its stop.
 type DesiredMove struct {

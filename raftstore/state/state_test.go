@@ -37,7 +37,7 @@ func draw(t *rapid.T) Command {
 	case 8, 9, 10:
 		return ApplyPlan{Place: []api.Group{{Key: api.ServiceKey{App: app, Service: "web"}, Release: release, Ask: ask, Copies: []api.Copy{{ID: process, Slot: pick("slot", 3), Node: node}}}}}
 	case 11, 12:
-		return UpdateProcesses{Node: node, Statuses: map[api.ProcessID]api.ProcessStatus{process: {State: api.State(pick("state", 8)), Health: api.HealthHealthy, Addr: "10.0.0.1"}}}
+		return Reporting(node, map[api.ProcessID]api.ProcessStatus{process: {State: api.State(pick("state", 8)), Health: api.HealthHealthy, Addr: "10.0.0.1"}})
 	case 13:
 		return RegisterNode{Node: api.Node{ID: node, Name: string(node), BootID: fmt.Sprint(pick("boot", 2)), Capacity: api.Amount{CPU: 1000, Memory: 2 * api.GiB}}}
 	case 14:
@@ -106,6 +106,7 @@ func TestReplicasStayEqual(t *testing.T) {
 			}
 			before := a.View()
 			kept := encoded(t, a)
+			b.Quiet = rapid.Bool().Draw(t, "quiet") // each server has subscribers of its own
 			ra, rb := a.Apply(uint64(i), e), b.ApplyAll(uint64(i), []Entry{e})[0]
 			if fmt.Sprint(ra.Err, ra.Dropped, ra.Value) != fmt.Sprint(rb.Err, rb.Dropped, rb.Value) {
 				t.Fatalf("entry %d: results differ: %+v and %+v", i, ra, rb)
@@ -157,7 +158,8 @@ func TestEntriesTogether(t *testing.T) {
 			before, kept := b.View(), encoded(t, b)
 			all := b.ApplyAll(index, entries)
 			for i, e := range entries {
-				if one := a.Apply(index, e); !reflect.DeepEqual(one, all[i]) {
+				one := a.Apply(index, e)
+				if one.Changes.Merge(all[i].Changes); !reflect.DeepEqual(one, all[i]) {
 					t.Fatalf("entry %d, %T: alone %+v, with others %+v", i, e.Command, one, all[i])
 				}
 			}

@@ -8,6 +8,7 @@ import (
 // What package view says about the state.
 type (
 	View         = view.View
+	Assigned     = view.Assigned
 	Changes      = view.Changes
 	Rack         = view.Rack
 	Token        = view.Token

@@ -1,4 +1,4 @@
-// Package table has the sorted map in which the replicated state keeps its records.
+// Package table has the maps in which the replicated state keeps its records.
 package table
 
 import (
@@ -115,6 +115,12 @@ func (t *Table[V]) Put(change uint64, key string, v V) {
 func (t *Table[V]) Delete(change uint64, key string) {
 	t.tree = t.tree.own(change)
 	t.tree.records.Delete(key)
+}
+
+// DeleteFirst removes the lowest key for a change.
+func (t *Table[V]) DeleteFirst(change uint64) {
+	t.tree = t.tree.own(change)
+	t.tree.records.PopMin()
 }
 
 // Joined iterates over an index and yields the records that its values refer to.

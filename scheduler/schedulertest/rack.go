@@ -75,6 +75,17 @@ func (r *Rack) ProcessesOn(node api.NodeID) iter.Seq[*api.Process] {
 	}
 }
 
+// TransientOn implements scheduler.State.
+func (r *Rack) TransientOn(node api.NodeID) iter.Seq[*api.Process] {
+	return func(yield func(*api.Process) bool) {
+		for p := range r.ProcessesOn(node) {
+			if (p.Kind != api.KindService || p.Desired != api.DesiredRun) && !yield(p) {
+				return
+			}
+		}
+	}
+}
+
 // Service implements scheduler.State.
 func (r *Rack) Service(k api.ServiceKey) (*api.Service, bool) {
 	s, ok := r.Services[k]

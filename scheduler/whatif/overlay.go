@@ -97,8 +97,17 @@ func (o *overlay) ProcessesOf(k api.ServiceKey) iter.Seq[*api.Process] {
 
 // ProcessesOn implements State.
 func (o *overlay) ProcessesOn(node api.NodeID) iter.Seq[*api.Process] {
+	return live(o.processes(o.State.ProcessesOn(node), o.bornOn[node]))
+}
+
+// TransientOn implements State. The overlay only ends processes, and adds copies that keep running.
+func (o *overlay) TransientOn(node api.NodeID) iter.Seq[*api.Process] {
+	return live(o.processes(o.State.TransientOn(node), nil))
+}
+
+func live(all iter.Seq[*api.Process]) iter.Seq[*api.Process] {
 	return func(yield func(*api.Process) bool) {
-		for p := range o.processes(o.State.ProcessesOn(node), o.bornOn[node]) {
+		for p := range all {
 			if p.Live() && !yield(p) {
 				return
 			}

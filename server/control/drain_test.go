@@ -59,7 +59,7 @@ func (f *fixture) run(spec api.ServiceSpec, nodes ...api.NodeID) {
 	f.apply(state.ApplyPlan{Place: []api.Group{g}})
 	for i, n := range nodes {
 		status := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: now}
-		f.apply(state.UpdateProcesses{Node: n, Statuses: map[api.ProcessID]api.ProcessStatus{g.Copies[i].ID: status}})
+		f.apply(state.Reporting(n, map[api.ProcessID]api.ProcessStatus{g.Copies[i].ID: status}))
 	}
 	f.index++
 	f.state.Apply(f.index, state.Entry{At: now.Add(4 * time.Second), Command: ready})

@@ -33,7 +33,7 @@ func (r *racingStore) addFinishedBuild(app api.AppName, id api.BuildID, manifest
 	r.apply(state.CreateProcess{Process: api.Process{ID: p, App: app, Service: "build", Kind: api.KindBuild, Build: id}})
 	r.apply(state.StartBuild{Build: id, Process: p})
 	r.apply(state.ApplyPlan{Assign: []api.Assign{{Process: p, Node: "n1"}}})
-	r.apply(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{p: {State: api.StateExited, Images: images}}})
+	r.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p: {State: api.StateExited, Images: images}}))
 }
 
 // runFinisher runs the finisher until builds have ended, and returns the last of them.

@@ -64,7 +64,7 @@ func TestADatabaseKeepsItsPassword(t *testing.T) {
 	}
 	r.apply(state.SetWant{Key: key, Want: []api.Want{{Release: active, Count: 1}}})
 	r.apply(state.ApplyPlan{Place: []api.Group{{Key: key, Release: active, Copies: []api.Copy{{ID: "pdata", Slot: 1, Node: "n1"}}}}})
-	r.apply(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{"pdata": {State: api.StateRunning, Started: now}}})
+	r.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdata": {State: api.StateRunning, Started: now}}))
 	_, err := s.CreateBuild(t.Context(), &pb.CreateBuildRequest{
 		App: "shop", Manifest: strings.ReplaceAll(withDatabase, "VERSION", "17"), Options: []byte(`{"promote":true}`),
 	})

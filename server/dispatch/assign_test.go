@@ -111,7 +111,7 @@ func TestAssignmentCarriesTheGrant(t *testing.T) {
 		}
 	}
 	p, _ := s.View().Process("pone")
-	doc, err := new(assignmentCache).assignment(s.View(), p, plain{})
+	doc, err := new(assignmentCache).appendAssignment(nil, s.View(), p, plain{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestCopiesKnowTheirNumber(t *testing.T) {
 	}
 	d := new(assignmentCache)
 	for slot := 1; slot <= 3; slot++ {
-		doc, err := d.assignment(s.View(), &api.Process{ID: "p1", Kind: api.KindService, App: "shop", Service: "web", Release: "R1", Slot: slot}, plain{})
+		doc, err := d.appendAssignment(nil, s.View(), &api.Process{ID: "p1", Kind: api.KindService, App: "shop", Service: "web", Release: "R1", Slot: slot}, plain{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -167,7 +167,7 @@ func TestFilesTravelWithTheAssignment(t *testing.T) {
 	}
 	for _, p := range []api.Process{{Kind: api.KindService}, {Kind: api.KindRun, Run: &api.RunSpec{}}, {Kind: api.KindTimer, Run: &api.RunSpec{Timer: "t"}}} {
 		p.ID, p.App, p.Service, p.Release = "p1", "shop", "web", "R1"
-		doc, err := new(assignmentCache).assignment(s.View(), &p, plain{})
+		doc, err := new(assignmentCache).appendAssignment(nil, s.View(), &p, plain{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,17 @@ import (
 type assignmentCache struct {
 	mu   sync.Mutex
 	kept map[templateKey]*template
+	// recent has templates for the state with an index, by keys for which nothing has to be looked up in it. The
+	// sessions that are woken together all have the same state.
+	index  uint64
+	recent map[copyKey]*template
+}
+
+// copyKey is what two copies in the same state must have in common to share a template.
+type copyKey struct {
+	release api.ReleaseID
+	service api.ServiceName
+	ask     api.Amount
 }
 
 // keptFor is how long the cache may keep secrets.
@@ -38,8 +49,8 @@ type templateKey struct {
 // a comma in front, and the other members.
 type template struct{ env, rest []byte }
 
-// assignment returns the assignment of a process as JSON.
-func (d *assignmentCache) assignment(v *state.View, p *api.Process, open secrets) ([]byte, error) {
+// appendAssignment appends the assignment of a process to b, as JSON.
+func (d *assignmentCache) appendAssignment(b []byte, v *state.View, p *api.Process, open secrets) ([]byte, error) {
 	t, err := d.template(v, p, open)
 	if err != nil {
 		return nil, err
@@ -49,9 +60,8 @@ func (d *assignmentCache) assignment(v *state.View, p *api.Process, open secrets
 		if err != nil {
 			return nil, err
 		}
-		return pb.Marshal(a), nil
+		return append(b, pb.Marshal(a)...), nil
 	}
-	b := make([]byte, 0, len(t.env)+len(t.rest)+160)
 	b = append(b, `{"process":"`...)
 	b = append(b, p.ID...)
 	b = append(b, `","slot":`...)
@@ -73,6 +83,22 @@ func (d *assignmentCache) template(v *state.View, p *api.Process, open secrets) 
 	if p.Kind != api.KindService || p.Grant != nil || !plainText(p.ID) {
 		return nil, nil
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.index != v.Index() || d.recent == nil {
+		d.index, d.recent = v.Index(), map[copyKey]*template{}
+	}
+	key := copyKey{p.Release, p.Service, p.Ask}
+	if t := d.recent[key]; t != nil {
+		return t, nil
+	}
+	t, err := d.keptTemplate(v, p, open)
+	d.recent[key] = t
+	return t, err
+}
+
+// keptTemplate is template for a copy that is not among the recent ones.
+func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secrets) (*template, error) {
 	at := templateKey{rack: v.Rack().Name, app: p.App, service: p.Service, release: p.Release, ask: p.Ask}
 	if service, ok := v.Service(p.Key()); ok {
 		at.override = service.Override
@@ -83,8 +109,6 @@ func (d *assignmentCache) template(v *state.View, p *api.Process, open secrets) 
 			at.values = held.Version
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	if t := d.kept[at]; t != nil {
 		return t, nil
 	}
@@ -144,5 +168,5 @@ func plainText[T ~string | []byte](s T) bool {
 func (d *assignmentCache) forget() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.kept = nil
+	d.kept, d.recent = nil, nil
 }

@@ -16,6 +16,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore"
+	"slipway/raftstore/processes"
 	"slipway/raftstore/state"
 )
 
@@ -348,14 +349,15 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 
 // statuses makes reports durable and acknowledges them.
 func (s *Server) statuses(ctx context.Context, c *session, m *pb.Statuses) error {
-	update := state.UpdateProcesses{Node: c.node, Statuses: make(map[api.ProcessID]api.ProcessStatus, len(m.Process))}
+	update := state.UpdateProcesses{Node: c.node, Statuses: make(processes.Reports, 0, len(m.Process))}
 	for id, doc := range m.Process {
 		status, err := readStatus(doc)
 		if err != nil {
 			return err
 		}
-		update.Statuses[api.ProcessID(id)] = status
+		update.Statuses = append(update.Statuses, processes.ReportOf(api.ProcessID(id), status))
 	}
+	update.Statuses.Sort()
 	res, err := s.cfg.Store.Propose(ctx, s.entry(c.node, update))
 	if raftstore.TooLarge(err) { // one process's report: drop it, so that later ones are stored
 		s.cfg.Log.Error("reports left out", "node", c.node, "processes", len(m.Process), "err", err)

@@ -30,7 +30,7 @@ func TestNewValuesReachTheNextCopy(t *testing.T) {
 	cache := new(assignmentCache)
 	for version, value := range []string{"one", "two"} {
 		apply(records.PutValues{App: "shop", Was: uint64(version), Sealed: []byte(`{"mine": "` + value + `", "t0ken": "file ` + value + `"}`)})
-		doc, err := cache.assignment(s.View(), &api.Process{ID: "p1", Kind: api.KindService, App: "shop", Service: "web", Release: "R1"}, plain{})
+		doc, err := cache.appendAssignment(nil, s.View(), &api.Process{ID: "p1", Kind: api.KindService, App: "shop", Service: "web", Release: "R1"}, plain{})
 		if err != nil {
 			t.Fatal(err)
 		}

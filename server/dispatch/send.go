@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"slipway/api"
@@ -12,7 +13,7 @@ import (
 // sentState is what an agent has received.
 type sentState struct {
 	whole        bool // everything, at least once
-	assigned     []sentProcess
+	assigned     []*state.Assigned
 	names, peers uint64 // change numbers of the tables
 	routes       uint64
 	servers      string
@@ -36,16 +37,35 @@ func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 			case <-time.After(gap):
 			}
 		}
-		gap = 0
-		for _, m := range s.updates(c, &has) {
-			if m.GetAssignments() != nil {
-				gap = s.gap()
-			}
-			if err := c.send(m); err != nil {
-				return err
-			}
+		assigned, err := s.sendOnce(c, &has)
+		if err != nil {
+			return err
+		}
+		if gap = 0; assigned {
+			gap = s.gap()
 		}
 	}
+}
+
+// buffers are where assignments are written. A stream has its own copy of a message when Send returns. With new memory
+// for each, the assignments of a large rack caused a fifth of the leader's garbage.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// sendOnce sends what an agent has not received yet, and tells whether assignments were among it.
+func (s *Server) sendOnce(c *session, has *sentState) (assigned bool, err error) {
+	buffer := buffers.Get().(*[]byte)
+	defer func() {
+		clear(*buffer) // it has secrets
+		*buffer = (*buffer)[:0]
+		buffers.Put(buffer)
+	}()
+	for _, m := range s.updates(c, has, buffer) {
+		assigned = assigned || m.GetAssignments() != nil
+		if err := c.send(m); err != nil {
+			return false, err
+		}
+	}
+	return assigned, nil
 }
 
 // gap returns how long a session waits after it sent assignments, to send the next changes together.
@@ -55,8 +75,8 @@ func (s *Server) gap() time.Duration {
 	return time.Duration(len(s.sessions)) * assignmentCost
 }
 
-// updates returns what an agent has not received yet.
-func (s *Server) updates(c *session, has *sentState) (out []*pb.ServerMessage) {
+// updates returns what an agent has not received yet. It appends the assignments to a buffer.
+func (s *Server) updates(c *session, has *sentState, buffer *[]byte) (out []*pb.ServerMessage) {
 	if !has.whole {
 		has.peers, has.names = c.docs.changeNumbers(c.peers, c.names)
 	}
@@ -64,7 +84,7 @@ func (s *Server) updates(c *session, has *sentState) (out []*pb.ServerMessage) {
 	v, before, after := c.docs.updates(has, c.changes)
 	out = before
 	if stale {
-		now, m := s.assigned(v, c, has)
+		now, m := s.assigned(v, c, has, buffer)
 		has.assigned, has.whole = now, true
 		if m != nil {
 			out = append(out, m)
@@ -107,28 +127,28 @@ func (d *sharedDocs) updates(has *sentState, changes bool) (v *state.View, befor
 
 // assigned returns the assignments that an agent has from now on, and the message with what changed. The message is
 // nil if nothing changed.
-func (s *Server) assigned(v *state.View, c *session, has *sentState) ([]sentProcess, *pb.ServerMessage) {
-	diff := compare(has.assigned, v.ProcessesOn(c.node))
+func (s *Server) assigned(
+	v *state.View, c *session, has *sentState, buffer *[]byte,
+) ([]*state.Assigned, *pb.ServerMessage) {
+	diff := compare(has.assigned, v.AssignedTo(c.node))
 	if has.whole && len(diff.fresh)+len(diff.gone) == 0 {
 		return has.assigned, nil
 	}
 	set := &pb.AssignmentSet{Version: v.Index(), Change: has.whole && c.changes, Gone: diff.gone}
 	if !set.Change {
-		diff.fresh, set.Gone = nil, nil
-		for p := range v.ProcessesOn(c.node) {
-			diff.fresh = append(diff.fresh, p)
-		}
+		diff.fresh, set.Gone = diff.now, nil
 	}
 	left := map[api.ProcessID]bool{}
-	for _, p := range diff.fresh {
-		doc, err := s.cache.assignment(v, p, s.cfg.Secrets)
+	for _, a := range diff.fresh {
+		p, _ := v.Process(a.ID)
+		longer, err := s.cache.appendAssignment(*buffer, v, p, s.cfg.Secrets)
 		if err != nil {
 			s.cfg.Log.Error("assignment left out", "node", c.node, "process", p.ID, "err", err)
 			left[p.ID] = true
 			c.stale.Store(true) // the next update tries again
 			continue
 		}
-		set.Assignment = append(set.Assignment, doc)
+		set.Assignment, *buffer = append(set.Assignment, longer[len(*buffer):]), longer
 	}
 	return diff.without(left, has.assigned), &pb.ServerMessage{Kind: &pb.ServerMessage_Assignments{Assignments: set}}
 }

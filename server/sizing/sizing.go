@@ -166,3 +166,11 @@ func (s *trial) ProcessesOn(node api.NodeID) iter.Seq[*api.Process] {
 	}
 	return s.View.ProcessesOn(node)
 }
+
+// TransientOn implements scheduler.State.
+func (s *trial) TransientOn(node api.NodeID) iter.Seq[*api.Process] {
+	if slices.Contains(s.t.Without, node) {
+		return func(func(*api.Process) bool) {}
+	}
+	return s.View.TransientOn(node)
+}

@@ -214,7 +214,7 @@ func (n *node) queuedCommands() []state.Command {
 		}})
 	}
 	if len(n.outbox) > 0 {
-		out = append(out, state.UpdateProcesses{Node: n.id, Statuses: n.outbox})
+		out = append(out, state.Reporting(n.id, n.outbox))
 	}
 	if n.ackDue {
 		out = append(out, state.AckRoutes{Node: n.id, Version: n.acked, Draining: slices.Sorted(maps.Keys(n.drains))})

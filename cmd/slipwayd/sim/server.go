@@ -167,9 +167,9 @@ func (s *Server) apply(e entry) {
 		s.planPass()
 		s.w.leaderReady(s)
 	}
-	for _, r := range results {
-		s.changes.Merge(r.Changes)
-		s.w.push(s, r.Changes)
+	if len(results) > 0 { // they share their changes
+		s.changes.Merge(results[0].Changes)
+		s.w.push(s, results[0].Changes)
 	}
 	if !s.since.IsZero() && !s.changes.Empty() {
 		s.planPass()

@@ -127,7 +127,9 @@ func (w *World) committed(e entry, entries []state.Entry, results []state.Result
 			w.note("%s %s %s", ev.Type, ev.Object, ev.Message)
 			w.series.count(ev.Type)
 		}
-		w.checkMoves(before, r.Changes)
+		if i == 0 { // the results share their changes
+			w.checkMoves(before, r.Changes)
+		}
 		if r.Err == nil {
 			w.checkTimers(before, entries[i].Command)
 			w.checkScale(before, entries[i].Command)

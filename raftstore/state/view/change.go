@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/raftstore/processes"
 	"slipway/raftstore/table"
 )
 
@@ -20,6 +19,9 @@ type Change struct {
 	Changes       Changes
 	Happened      []api.Event
 	wrote         bool
+	// lastSet has the processes of lastService. Consecutive processes of a command often have the same service.
+	lastService api.ServiceKey
+	lastSet     *processSet
 }
 
 // Begin starts to change a view. Changes with the same number, tx, write to the same copies of tables, so nobody may
@@ -95,6 +97,7 @@ func (c *Change) SaveNode(n api.Node) {
 		put(c, &c.subnets, n.Subnet, string(n.ID))
 	}
 	put(c, &c.nodes, string(n.ID), &n)
+	c.nodeByID.Put(c.tx, string(n.ID), &n)
 	c.Changes.node(n.ID)
 }
 
@@ -109,6 +112,7 @@ func (c *Change) freeSubnet(n *api.Node) {
 // EraseNode removes a node, with the report about its certificate.
 func (c *Change) EraseNode(n *api.Node) {
 	drop(c, &c.nodes, string(n.ID))
+	c.nodeByID.Delete(c.tx, string(n.ID))
 	c.freeSubnet(n)
 	drop(c, &c.holdings, "node/"+string(n.ID))
 	c.Changes.node(n.ID)
@@ -118,121 +122,6 @@ func (c *Change) EraseNode(n *api.Node) {
 func (c *Change) SavePool(p api.Pool) {
 	put(c, &c.pools, string(p.Name), &p)
 	c.Changes.All = true // the order of all nodes of the pool may have changed
-}
-
-// ownProcesses returns the set of all processes, which the change may write to.
-func (c *Change) ownProcesses() *processes.Set {
-	c.wrote, c.processes = true, c.processes.Own(c.tx)
-	return c.processes
-}
-
-// SaveProcess stores a process and updates all indexes and the reserved resources.
-func (c *Change) SaveProcess(p api.Process) {
-	old, known := c.Process(p.ID)
-	if known {
-		c.Changes.moved(old, &p)
-	}
-	c.ownProcesses().Put(&p)
-	c.list(&p)
-	switch {
-	case !known:
-		c.reserve(&p, 1)
-		c.count(&p, 1)
-	case p.Live() && p.Node != "" && allocationOf(old) == allocationOf(&p): // true for most reports of nodes
-		c.ownUsage(p.Node).live.Put(&p)
-	default:
-		c.reserve(old, -1)
-		c.count(old, -1)
-		c.reserve(&p, 1)
-		c.count(&p, 1)
-	}
-	c.Changes.process(&p)
-}
-
-// allocation is what a process holds of its node, and what tallies count of it.
-type allocation struct {
-	live    bool
-	node    api.NodeID
-	ask     api.Amount
-	grant   *api.Grant
-	desired api.Desired
-	slot    int
-	release api.ReleaseID
-}
-
-func allocationOf(p *api.Process) allocation {
-	return allocation{p.Live(), p.Node, p.Ask, p.Grant, p.Desired, p.Slot, p.Release}
-}
-
-// list updates the process sets of its service and of pending processes.
-func (c *Change) list(p *api.Process) {
-	updateProcessSet(c, &c.processesOf, true, p.Key().String(), p)
-	waits := p.Live() && p.Node == ""
-	if _, known := c.pending.Get(p.ID); known || waits {
-		c.pending = c.pending.Own(c.tx)
-		if waits {
-			c.pending.Put(p)
-		} else {
-			c.pending.Drop(p.ID)
-		}
-	}
-}
-
-// usage is the resources that the live processes of a node hold, and those processes. The change that owns it may
-// write to it.
-type usage struct {
-	tx uint64
-	api.Usage
-	live processes.Set
-}
-
-// processes returns the live processes of a node; nil if it has none.
-func (u *usage) processes() *processes.Set {
-	if u == nil {
-		return nil
-	}
-	return &u.live
-}
-
-// reserve adds (sign 1) or removes (sign -1) a live process and the resources that it holds.
-func (c *Change) reserve(p *api.Process, sign int) {
-	if !p.Live() || p.Node == "" {
-		return
-	}
-	u := c.ownUsage(p.Node)
-	if sign > 0 {
-		u.Usage = u.Add(p.Ask, p.Grant)
-		u.live.Put(p)
-	} else {
-		u.Usage = u.Sub(p.Ask, p.Grant)
-		u.live.Drop(p.ID)
-	}
-	if u.live.Len() == 0 {
-		drop(c, &c.used, string(p.Node))
-	}
-	c.Changes.use(p.Node)
-}
-
-// ownUsage returns the usage of a node, which the change may write to.
-func (c *Change) ownUsage(node api.NodeID) *usage {
-	u, ok := c.used.Get(string(node))
-	switch {
-	case !ok:
-		u = &usage{tx: c.tx, live: *processes.New(c.tx)}
-	case u.tx != c.tx:
-		u = &usage{tx: c.tx, Usage: u.Usage, live: *u.live.Own(c.tx)}
-	default:
-		return u
-	}
-	put(c, &c.used, string(node), u)
-	return u
-}
-
-// EraseProcess removes an ended process.
-func (c *Change) EraseProcess(p *api.Process) {
-	c.ownProcesses().Drop(p.ID)
-	updateProcessSet(c, &c.processesOf, false, p.Key().String(), p)
-	c.Changes.process(p)
 }
 
 // SaveToken stores a token.
@@ -293,28 +182,6 @@ func set(c *Change, t *table.Table[string], in bool, key, id string) {
 	} else {
 		drop(c, t, key)
 	}
-}
-
-// updateProcessSet adds a process to a set of a table, or removes it, and returns the set.
-func updateProcessSet(c *Change, t *table.Table[*processes.Set], in bool, name string, p *api.Process) *processes.Set {
-	r, ok := t.Get(name)
-	switch {
-	case ok && r.OwnedBy(c.tx):
-	case ok:
-		r = r.Own(c.tx)
-		put(c, t, name, r)
-	case in:
-		r = processes.New(c.tx)
-		put(c, t, name, r)
-	default:
-		return nil
-	}
-	if in {
-		r.Put(p)
-	} else if r.Drop(p.ID); r.Len() == 0 {
-		drop(c, t, name)
-	}
-	return r
 }
 
 // SaveRoutes replaces the routes of an app, which gives the route table a new version.

@@ -82,7 +82,6 @@ func (c *Changes) use(n api.NodeID) { mark(&c.Usage, n) }
 func (c *Changes) MarkRoutes(a api.AppName) { mark(&c.Routes, a) }
 
 func (c *Changes) process(p *api.Process) {
-	mark(&c.Services, p.Key())
 	if p.Kind == api.KindBuild {
 		mark(&c.Builds, p.Build)
 	}

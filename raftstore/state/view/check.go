@@ -72,15 +72,14 @@ func (c *checker) process(p *api.Process) {
 // listed checks that a process is in the process sets that it belongs to, and in no others.
 func (c *checker) listed(p *api.Process) {
 	of, _ := c.v.processesOf.Get(p.Key().String())
-	on, _ := c.v.used.Get(string(p.Node))
+	c.assigned(p)
 	for _, in := range []struct {
 		name   string
-		roster *processes.Set
+		roster *processSet
 		member bool
 	}{
 		{"its service", of, true},
-		{"node " + string(p.Node), on.processes(), p.Live() && p.Node != ""},
-		{"those that wait", c.v.pending, p.Live() && p.Node == ""},
+		{"those that wait", c.v.pending, waits(p)},
 	} {
 		var q *api.Process
 		if in.roster != nil {
@@ -95,6 +94,21 @@ func (c *checker) listed(p *api.Process) {
 	}
 }
 
+// assigned checks what the node of a process has of it.
+func (c *checker) assigned(p *api.Process) {
+	var a *Assigned
+	if u, ok := c.v.used.Get(string(p.Node)); ok {
+		a, _ = u.live.Get(p.ID)
+	}
+	member := p.Live() && p.Node != ""
+	if (a != nil) != member || member && *a != processes.AssignedOf(p) {
+		c.say("process %s: the roster of node %s has %v of it", p.ID, p.Node, a)
+	}
+	if member {
+		c.members++
+	}
+}
+
 // indexes compares the indexes with the records that they are derived from.
 func (c *checker) indexes() {
 	for key, t := range c.v.tallies.All("") {
@@ -106,9 +120,7 @@ func (c *checker) indexes() {
 	for r := range c.v.processesOf.Values("") {
 		c.members -= r.Len()
 	}
-	for u := range c.v.used.Values("") {
-		c.members -= u.live.Len()
-	}
+	c.members -= c.v.used.Sum(func(u *usage) int { return u.live.Len() })
 	if c.members != 0 {
 		c.say("the rosters of services, nodes and waiting processes are wrong by %d", c.members)
 	}
@@ -127,7 +139,13 @@ func (c *checker) indexes() {
 }
 
 func (c *checker) nodes() {
+	if n := c.v.nodeByID.Sum(func(*api.Node) int { return 1 }); n != c.v.nodes.Len() {
+		c.say("the rack has %d nodes, their index has %d", c.v.nodes.Len(), n)
+	}
 	for n := range c.v.Nodes() {
+		if indexed, _ := c.v.Node(n.ID); indexed != n {
+			c.say("node %s: the index has %v", n.ID, indexed)
+		}
 		if u := c.v.Used(n.ID); !u.Same(c.used[n.ID]) {
 			c.say("node %s: %v reserved, the index has %v", n.ID, c.used[n.ID], u)
 		}

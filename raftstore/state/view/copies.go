@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"slipway/api"
-	"slipway/raftstore/processes"
 )
 
 // SlotMax is the highest slot of a service. A tally has a bit for each slot.
@@ -75,9 +74,8 @@ func (c *Change) count(p *api.Process, sign int) {
 // Copies are the live copies of one release of a service while a plan adds some. They exist once for a group of the
 // plan, which may have a million copies.
 type Copies struct {
-	key     string
-	tally   *tally
-	members *processes.Set // of the service; nil before the first copy
+	key   string
+	tally *tally
 }
 
 // Copies returns the live copies of a release that are meant to keep running.
@@ -94,15 +92,9 @@ func (o *Copies) Has(slot int) bool { return o.tally.has(slot) }
 
 // SaveCopy stores a new copy that has a node. It does what SaveProcess does for a new process. SaveCopies must follow.
 func (c *Change) SaveCopy(o *Copies, p *api.Process) {
-	c.ownProcesses().Put(p)
-	if o.members == nil {
-		o.members = updateProcessSet(c, &c.processesOf, true, p.Key().String(), p)
-	} else {
-		o.members.Put(p)
-	}
+	c.list(p, false)
 	c.reserve(p, 1)
 	o.tally.add(p.Slot, 1)
-	c.Changes.process(p)
 }
 
 // SaveCopies stores the number of copies and their slots.

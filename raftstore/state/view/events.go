@@ -1,7 +1,8 @@
 package view
 
 import (
-	"fmt"
+	"encoding/binary"
+	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -22,13 +23,17 @@ func (c *Change) KeepEvent(byUser bool, e api.Event) {
 	e.Message = Cut(e.Message)
 	c.lastEvent++
 	put(c, t, eventKey(c.lastEvent), &e)
-	if oldest, ok := t.First(); ok && t.Len() > EventsKept {
-		drop(c, t, oldest)
+	if t.Len() > EventsKept {
+		t.DeleteFirst(c.tx)
 	}
 }
 
 // eventKey sorts events by number.
-func eventKey(number uint64) string { return fmt.Sprintf("%016x", number) }
+func eventKey(number uint64) string {
+	var b [8]byte
+	binary.BigEndian.PutUint64(b[:], number)
+	return hex.EncodeToString(b[:])
+}
 
 // EventsDeletedAfter reports whether events after an index may be deleted already: if the limit of a kind is reached
 // and all its remaining events are later.

@@ -35,7 +35,7 @@ type View struct {
 	releases     table.Table[*release]
 	deployments  table.Table[*api.Deployment]
 	services     table.Table[*api.Service]
-	processes    *processes.Set
+	processes    *processSet
 	nodes        table.Table[*api.Node]
 	pools        table.Table[*api.Pool]
 	fleets       table.Table[*pools.Fleet]
@@ -71,12 +71,13 @@ type View struct {
 	releasesOf    table.Table[*api.Release]    // app NUL inverted number
 	deploymentsOf table.Table[*api.Deployment] // app NUL inverted time, id
 	deploysOpen   table.Table[string]          // id
-	processesOf   table.Table[*processes.Set]  // by app/service
-	pending       *processes.Set               // live ones without a node
+	processesOf   table.Table[*processSet]     // by app/service
+	pending       *processSet                  // live ones without a node
 	tallies       table.Table[*tally]          // app/service NUL release
 	waiting       table.Table[string]          // services with a reason in Waiting
 	agents        table.Table[string]          // services with a copy on each node
-	used          table.Table[*usage]          // by node, only nodes with live processes
+	nodeByID      table.Hashed[*api.Node]      // faster than nodes
+	used          table.Hashed[*usage]         // by node, only nodes with live processes
 	tokenByHash   table.Table[string]          // hash
 	subnets       table.Table[string]          // by subnet
 	timersDue     table.Table[string]          // not suspended, by due time
@@ -84,6 +85,11 @@ type View struct {
 	// subnetsFrom is where the search for a free subnet starts: all before it are taken.
 	subnetsFrom netip.Prefix
 }
+
+type processSet = processes.Set[*api.Process]
+
+// Assigned is what the node of a process has to do with it. It is replaced when that changes.
+type Assigned = processes.Assigned
 
 // appRoutes is the part of the route table that belongs to one app.
 type appRoutes struct {
@@ -111,7 +117,7 @@ const (
 
 // New returns the view of an empty state.
 func New() *View {
-	return &View{format: FormatFirst, processes: &processes.Set{}, pending: &processes.Set{}}
+	return &View{format: FormatFirst, processes: &processSet{}, pending: &processSet{}}
 }
 
 // Index is the index of the last entry that the view contains.
@@ -200,7 +206,7 @@ func (v *View) AllServices() iter.Seq[*api.Service] { return v.services.Values("
 func (v *View) Process(id api.ProcessID) (*api.Process, bool) { return v.processes.Get(id) }
 
 // none iterates over nothing.
-func none(func(*api.Process) bool) {}
+func none[T any](func(T) bool) {}
 
 // ProcessesOf iterates over the processes of a service, live and ended, of every kind.
 func (v *View) ProcessesOf(k api.ServiceKey) iter.Seq[*api.Process] {
@@ -254,6 +260,32 @@ func (v *View) AgentServices() iter.Seq[*api.Service] { return table.Joined(v.ag
 
 // ProcessesOn iterates over the live processes of a node.
 func (v *View) ProcessesOn(node api.NodeID) iter.Seq[*api.Process] {
+	return func(yield func(*api.Process) bool) {
+		for a := range v.AssignedTo(node) {
+			if p, _ := v.Process(a.ID); !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// TransientOn iterates over the live processes of a node, except the copies of services that are meant to keep running.
+// These are nearly all, and it does not read them.
+func (v *View) TransientOn(node api.NodeID) iter.Seq[*api.Process] {
+	return func(yield func(*api.Process) bool) {
+		for a := range v.AssignedTo(node) {
+			if !a.Transient {
+				continue
+			}
+			if p, _ := v.Process(a.ID); !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// AssignedTo iterates over the same processes as ProcessesOn, and is much faster.
+func (v *View) AssignedTo(node api.NodeID) iter.Seq[*Assigned] {
 	if u, ok := v.used.Get(string(node)); ok {
 		return u.live.All()
 	}
@@ -278,7 +310,7 @@ func (v *View) Processes() iter.Seq[*api.Process] { return v.processes.All() }
 func (v *View) Pending() iter.Seq[*api.Process] { return v.pending.All() }
 
 // Node returns a node.
-func (v *View) Node(id api.NodeID) (*api.Node, bool) { return v.nodes.Get(string(id)) }
+func (v *View) Node(id api.NodeID) (*api.Node, bool) { return v.nodeByID.Get(string(id)) }
 
 // Nodes iterates over all nodes.
 func (v *View) Nodes() iter.Seq[*api.Node] { return v.nodes.Values("") }

@@ -34,7 +34,7 @@ func database(t *testing.T, spec api.ServiceSpec) (*state.State, func(at time.Ti
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: key.App, Release: "R1"}},
 		state.CreateProcess{Process: api.Process{ID: "p1", App: key.App, Service: key.Service, Kind: api.KindService, Release: "R1", Slot: 1}},
 		state.ApplyPlan{Assign: []api.Assign{{Process: "p1", Node: "n1"}}},
-		state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{"p1": {State: api.StateRunning, Health: api.HealthHealthy, Started: noon}}},
+		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p1": {State: api.StateRunning, Health: api.HealthHealthy, Started: noon}}),
 		state.SetReady{Ready: []api.ProcessID{"p1"}},
 	} {
 		apply(noon, cmd)

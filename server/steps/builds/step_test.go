@@ -49,7 +49,7 @@ func TestABuildBecomesAProcess(t *testing.T) {
 			}
 			apply(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: "n1"}}})
 			if c.ends != nil {
-				apply(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{p.ID: *c.ends}})
+				apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: *c.ends}))
 			}
 			step()
 			if b, _ := s.View().Build("B1"); b.Failure != c.want || b.Status.Ended() != (c.want != "") {

@@ -57,7 +57,7 @@ func (w *rack) report(id api.ProcessID, health api.HealthState) {
 	if health == api.HealthHealthy {
 		o.Healthy = w.now
 	}
-	w.apply(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{id: o}})
+	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{id: o}))
 }
 
 // step takes one step and applies it.

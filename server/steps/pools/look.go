@@ -73,7 +73,7 @@ func (s *step) replace(m *pools.Machine, n *api.Node, listed bool) {
 // empty waits until a node has drained, and then gives its machine back. An operator may have ended the drain.
 func (s *step) empty(m *pools.Machine, n *api.Node) {
 	live := len(n.RoutesDraining) > 0
-	for range s.v.ProcessesOn(n.ID) {
+	for range s.v.AssignedTo(n.ID) {
 		live = true
 	}
 	switch {

@@ -54,7 +54,7 @@ func (w *rack) ended(id string, slot int, ran bool) {
 	if ran {
 		o.Started = w.now
 	}
-	w.apply(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{p: o}})
+	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p: o}))
 }
 
 // step applies the decisions of the step, and checks that it soon has nothing more to do.
@@ -179,7 +179,7 @@ func TestADeletedAppGoesWhenNothingLives(t *testing.T) {
 	if p, ok := w.state.View().Process("p1"); !ok || p.Desired == api.DesiredRun {
 		t.Fatalf("process %+v, want one that is to stop", p)
 	}
-	w.apply(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{"p1": {State: api.StateExited}}})
+	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p1": {State: api.StateExited}}))
 	w.step()
 	if _, ok := w.state.View().App("shop"); ok || w.processes() != 0 {
 		t.Errorf("the app is still there, with %d processes", w.processes())

@@ -45,7 +45,7 @@ func failureOf(t *testing.T, count int, after, leads time.Duration, processes ..
 		if p.Desired != api.DesiredRun {
 			apply(state.StopProcess{Process: p.ID, Reason: "stopped"})
 		}
-		apply(state.UpdateProcesses{Node: "n1", Statuses: map[api.ProcessID]api.ProcessStatus{p.ID: p.Observed}})
+		apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: p.Observed}))
 	}
 	v := s.View()
 	a, _ := v.App("shop")

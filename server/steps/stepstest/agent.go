@@ -101,5 +101,5 @@ func (r *Rack) process(p *api.Process) {
 		return
 	}
 	r.apply("node/"+string(p.Node),
-		state.UpdateProcesses{Node: p.Node, Statuses: map[api.ProcessID]api.ProcessStatus{p.ID: o}})
+		state.Reporting(p.Node, map[api.ProcessID]api.ProcessStatus{p.ID: o}))
 }
