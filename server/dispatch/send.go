@@ -48,7 +48,7 @@ func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 }
 
 // buffers are where assignments are written. A stream has its own copy of a message when Send returns. With new memory
-// for each, the assignments of a large rack caused a fifth of the leader's garbage.
+// for each, a million assignments would leave 700 MB of garbage.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // sendOnce sends what an agent has not received yet, and tells whether assignments were among it.
