@@ -84,7 +84,7 @@ func (d *Decider) catchUp(v *state.View, ch state.Changes) {
 		return
 	}
 	nodes := slices.Collect(maps.Keys(ch.Nodes))
-	for id := range ch.Usage {
+	for id := range ch.Assigned {
 		if !ch.Nodes[id] {
 			nodes = append(nodes, id)
 		}
@@ -107,7 +107,7 @@ func (d *Decider) affected(v *state.View, ch state.Changes) []api.ServiceKey {
 	if keys == nil {
 		keys = map[api.ServiceKey]bool{}
 	}
-	if len(ch.Nodes)+len(ch.Usage) > 0 {
+	if len(ch.Nodes)+len(ch.Assigned) > 0 {
 		for s := range v.WaitingServices() {
 			keys[s.Key] = true
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -117,11 +118,7 @@ func TestReplicasStayEqual(t *testing.T) {
 			if broken := before.Check(); len(broken) > 0 {
 				t.Fatalf("entry %d, %T, broke the view of before: %q", i, e.Command, broken)
 			}
-			for n := range a.View().Nodes() {
-				if was, is := before.Used(n.ID), a.View().Used(n.ID); !was.Same(is) && !ra.Changes.Usage[n.ID] {
-					t.Fatalf("entry %d, %T: node %s holds %+v and not %+v, the changes do not say so", i, e.Command, n.ID, is, was)
-				}
-			}
+			checkChanges(t, before, a.View(), ra.Changes)
 			if got := encoded(t, &State{view: before}); !bytes.Equal(got, kept) {
 				t.Fatalf("entry %d changed the view of before", i)
 			}
@@ -137,6 +134,23 @@ func TestReplicasStayEqual(t *testing.T) {
 			t.Fatalf("the replicas differ:\n%s\n%s", x, y)
 		}
 	})
+}
+
+// checkChanges checks that changes name each node and each service whose processes differ between two views.
+func checkChanges(t *rapid.T, was, is *View, ch Changes) {
+	same := func(a, b *Assigned) bool { return *a == *b }
+	for n := range is.Nodes() {
+		had, has := slices.Collect(was.AssignedTo(n.ID)), slices.Collect(is.AssignedTo(n.ID))
+		if ch.Assigned[n.ID] == "" && (!was.Used(n.ID).Same(is.Used(n.ID)) || !slices.EqualFunc(had, has, same)) {
+			t.Fatalf("node %s has other processes, but the changes are %+v", n.ID, ch)
+		}
+	}
+	for _, p := range slices.AppendSeq(slices.Collect(was.Processes()), is.Processes()) {
+		before, _ := was.Process(p.ID)
+		if after, _ := is.Process(p.ID); before != after && !ch.Services[p.Key()] {
+			t.Fatalf("process %s has changed, but the changes are %+v", p.ID, ch)
+		}
+	}
 }
 
 // TestEntriesTogether: commands that share a Raft entry have the same effect as one by one, and do not change earlier
@@ -157,6 +171,7 @@ func TestEntriesTogether(t *testing.T) {
 			}
 			before, kept := b.View(), encoded(t, b)
 			all := b.ApplyAll(index, entries)
+			checkChanges(t, before, b.View(), all[0].Changes)
 			for i, e := range entries {
 				one := a.Apply(index, e)
 				if one.Changes.Merge(all[i].Changes); !reflect.DeepEqual(one, all[i]) {

@@ -1,9 +1,12 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"math"
 	"runtime/metrics"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -19,7 +22,7 @@ const (
 	peersCost      = 10 * documentCost     // if only the peers changed
 	endpointCost   = 10 * time.Nanosecond  // each changed endpoint
 	peerCost       = 100 * time.Nanosecond // each changed peer
-	assignmentCost = 20 * time.Microsecond // an assignment set
+	assignmentCost = 20 * time.Microsecond // each assignment
 	// writeShare limits the time for writing documents to one part in writeShare.
 	writeShare = 4
 )
@@ -240,17 +243,24 @@ func (s *Server) endDownSessions(v *state.View, ch state.Changes) {
 }
 
 // affected returns the sessions whose assignments changed and, if all is set, the others.
+//
+// The first are sorted by the IDs of their new processes, which is the order in which a plan went through the nodes.
+// Their reports come back in about this order. So servers copy the pages of their state one after the other, and not
+// the same ones again and again.
 func (s *Server) affected(ch state.Changes, all bool) (assigned, others []*session) {
+	nodes := slices.SortedFunc(maps.Keys(ch.Assigned), func(a, b api.NodeID) int {
+		return cmp.Compare(ch.Assigned[a], ch.Assigned[b])
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for node := range ch.Assigned {
+	for _, node := range nodes {
 		if c := s.sessions[node]; c != nil {
 			c.stale.Store(true)
 			assigned = append(assigned, c)
 		}
 	}
 	for node, c := range s.sessions {
-		if all && !ch.Assigned[node] {
+		if _, first := ch.Assigned[node]; all && !first {
 			if ch.All {
 				c.stale.Store(true)
 			}

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -185,7 +186,7 @@ func TestAssignmentsComeFirst(t *testing.T) {
 				late = c
 			}
 		}
-		updates <- raftstore.Update{View: st.View(), Changes: state.Changes{Assigned: map[api.NodeID]bool{late.node: true}}}
+		updates <- raftstore.Update{View: st.View(), Changes: state.Changes{Assigned: map[api.NodeID]api.ProcessID{late.node: "p"}}}
 		before := woken()
 		time.Sleep(wakeMax) // virtual; nothing empties the wake channels, so woken counts every session once
 		synctest.Wait()
@@ -221,4 +222,15 @@ func addSessions(s *Server, n int) (all []*session) {
 		all = append(all, c)
 	}
 	return all
+}
+
+// TestSessionsAreWokenInTheOrderOfThePlan: it does not depend on the names of the nodes.
+func TestSessionsAreWokenInTheOrderOfThePlan(t *testing.T) {
+	s := New(Config{})
+	c := addSessions(s, 5)
+	placed := map[api.NodeID]api.ProcessID{"s3": "pa", "s0": "pb", "gone": "pc", "s4": "pd", "s1": "pe"}
+	assigned, others := s.affected(state.Changes{Assigned: placed}, true)
+	if !slices.Equal(assigned, []*session{c[3], c[0], c[4], c[1]}) || !slices.Equal(others, c[2:3]) {
+		t.Errorf("of %v, %v are first, then %v", c, assigned, others)
+	}
 }

@@ -195,9 +195,6 @@ func (w *World) push(s *Server, ch state.Changes) {
 	for id := range ch.Nodes {
 		told[id] = true
 	}
-	for id := range ch.Usage {
-		told[id] = true
-	}
 	for id := range ch.Assigned {
 		told[id] = true
 	}

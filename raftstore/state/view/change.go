@@ -19,15 +19,14 @@ type Change struct {
 	Changes       Changes
 	Happened      []api.Event
 	wrote         bool
-	// lastSet has the processes of lastService. Consecutive processes of a command often have the same service.
-	lastService api.ServiceKey
-	lastSet     *processSet
 }
 
 // Begin starts to change a view. Changes with the same number, tx, write to the same copies of tables, so nobody may
 // read the views between them.
 func (c *Change) Begin(from *View, index, tx uint64) {
-	c.View = *from
+	if c.View = *from; from.tx != tx {
+		c.written = nil
+	}
 	c.index, c.tx = index, tx
 }
 

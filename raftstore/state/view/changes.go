@@ -17,10 +17,10 @@ type Changes struct {
 	Nodes    map[api.NodeID]bool
 	Builds   map[api.BuildID]bool
 	Routes   map[api.AppName]bool
-	Usage    map[api.NodeID]bool // nodes whose processes hold more or less than before
-	// Assigned are the nodes whose set of processes has changed, or that must do something else with one. Endpoints are
-	// the services whose names resolve to other addresses. The services of these processes are in the set above too.
-	Assigned  map[api.NodeID]bool
+	// Assigned are the nodes whose live processes are others than before, hold other resources, or must do something
+	// else; each with one of these processes. Endpoints are the services whose names resolve to other addresses. The
+	// services of all these processes are in Services too.
+	Assigned  map[api.NodeID]api.ProcessID
 	Endpoints map[api.ServiceKey]bool
 }
 
@@ -29,7 +29,7 @@ func Everything() Changes { return Changes{All: true} }
 
 // Empty reports whether nothing changed.
 func (c Changes) Empty() bool {
-	return !c.All && len(c.Apps)+len(c.Services)+len(c.Nodes)+len(c.Builds)+len(c.Routes)+len(c.Usage) == 0
+	return !c.All && len(c.Apps)+len(c.Services)+len(c.Nodes)+len(c.Builds)+len(c.Routes)+len(c.Assigned) == 0
 }
 
 // Merge adds the keys of d.
@@ -40,32 +40,33 @@ func (c *Changes) Merge(d Changes) {
 	merge(&c.Nodes, d.Nodes)
 	merge(&c.Builds, d.Builds)
 	merge(&c.Routes, d.Routes)
-	merge(&c.Usage, d.Usage)
 	merge(&c.Assigned, d.Assigned)
 	merge(&c.Endpoints, d.Endpoints)
 }
 
-func merge[K comparable](dst *map[K]bool, src map[K]bool) {
+func merge[K comparable, V any](dst *map[K]V, src map[K]V) {
 	if len(src) == 0 {
 		return
 	}
 	if *dst == nil {
-		*dst = make(map[K]bool, len(src))
+		*dst = make(map[K]V, len(src))
 	}
 	maps.Copy(*dst, src)
 }
 
-func mark[K comparable](m *map[K]bool, k K) {
+func store[K comparable, V any](m *map[K]V, k K, v V) {
 	if *m == nil {
-		*m = map[K]bool{}
+		*m = map[K]V{}
 	}
-	(*m)[k] = true
+	(*m)[k] = v
 }
+
+func mark[K comparable](m *map[K]bool, k K) { store(m, k, true) }
 
 // Expect allocates room for many processes that get a node.
 func (c *Changes) Expect(processes int) {
 	if c.Assigned == nil && processes > 1 {
-		c.Usage, c.Assigned = make(map[api.NodeID]bool, processes), make(map[api.NodeID]bool, processes)
+		c.Assigned = make(map[api.NodeID]api.ProcessID, processes)
 	}
 }
 
@@ -77,28 +78,16 @@ func (c *Changes) node(n api.NodeID) { mark(&c.Nodes, n) }
 
 func (c *Changes) build(b api.BuildID) { mark(&c.Builds, b) }
 
-func (c *Changes) use(n api.NodeID) { mark(&c.Usage, n) }
-
 func (c *Changes) MarkRoutes(a api.AppName) { mark(&c.Routes, a) }
 
 func (c *Changes) process(p *api.Process) {
 	if p.Kind == api.KindBuild {
 		mark(&c.Builds, p.Build)
 	}
-	if p.Observed.State == api.StateAssigned {
-		mark(&c.Assigned, p.Node)
-	}
 }
 
-// moved records which nodes and names are affected by the change of a process.
+// moved records whether the change of a process affects the name of its service.
 func (c *Changes) moved(old, p *api.Process) {
-	if old.Desired != p.Desired || old.Live() != p.Live() || old.Node != p.Node {
-		for _, node := range []api.NodeID{old.Node, p.Node} {
-			if node != "" {
-				mark(&c.Assigned, node)
-			}
-		}
-	}
 	if Endpoint(old) != Endpoint(p) {
 		mark(&c.Endpoints, p.Key())
 	}

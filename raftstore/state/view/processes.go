@@ -14,20 +14,18 @@ func (c *Change) ownProcesses() *processSet {
 // ownService returns the set of the processes of a service, which the change may write to. It marks the service as
 // changed.
 func (c *Change) ownService(k api.ServiceKey) *processSet {
-	if c.lastSet != nil && c.lastService == k {
-		return c.lastSet
+	if r := c.written[k]; r != nil {
+		return r
 	}
 	name := k.String()
 	r, ok := c.processesOf.Get(name)
 	if !ok {
 		r = &processSet{}
 	}
-	if !ok || !r.OwnedBy(c.tx) {
-		r = r.Own(c.tx)
-		put(c, &c.processesOf, name, r)
-	}
+	r = r.Own(c.tx)
+	put(c, &c.processesOf, name, r)
 	c.Changes.MarkService(k)
-	c.lastService, c.lastSet = k, r
+	store(&c.written, k, r)
 	return r
 }
 
@@ -60,7 +58,7 @@ func (c *Change) EraseProcess(p *api.Process) {
 	of := c.ownService(p.Key())
 	if of.Drop(p.ID); of.Len() == 0 {
 		drop(c, &c.processesOf, p.Key().String())
-		c.lastSet = nil
+		delete(c.written, p.Key())
 	}
 	c.Changes.process(p)
 }
@@ -111,7 +109,7 @@ func (c *Change) reserve(p *api.Process, sign int) {
 	if !p.Live() || p.Node == "" {
 		return
 	}
-	u := c.ownUsage(p.Node)
+	u := c.ownUsage(p)
 	if sign > 0 {
 		u.Usage = u.Add(p.Ask, p.Grant)
 		u.live.Put(new(processes.AssignedOf(p)))
@@ -122,12 +120,11 @@ func (c *Change) reserve(p *api.Process, sign int) {
 	if u.live.Len() == 0 {
 		c.used.Delete(c.tx, string(p.Node))
 	}
-	c.Changes.use(p.Node)
 }
 
-// ownUsage returns the usage of a node, which the change may write to.
-func (c *Change) ownUsage(node api.NodeID) *usage {
-	u, ok := c.used.Get(string(node))
+// ownUsage returns the usage of the node of a process, which the change may write to. It marks the node as changed.
+func (c *Change) ownUsage(p *api.Process) *usage {
+	u, ok := c.used.Get(string(p.Node))
 	if !ok {
 		u = &usage{}
 	} else if u.live.OwnedBy(c.tx) {
@@ -135,6 +132,7 @@ func (c *Change) ownUsage(node api.NodeID) *usage {
 	}
 	u = &usage{u.Usage, *u.live.Own(c.tx)}
 	c.wrote = true
-	c.used.Put(c.tx, string(node), u)
+	c.used.Put(c.tx, string(p.Node), u)
+	store(&c.Changes.Assigned, p.Node, p.ID)
 	return u
 }

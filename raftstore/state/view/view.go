@@ -29,6 +29,9 @@ type View struct {
 	format        uint32
 	lastEvent     uint64 // number of the last event that was kept
 	rack          Rack
+	// written has the sets of processesOf that this change owns. The reports in one entry of the log name the same
+	// services again and again, and the table takes several times as long to search.
+	written map[api.ServiceKey]*processSet
 
 	apps         table.Table[*api.App]
 	builds       table.Table[*api.Build]
