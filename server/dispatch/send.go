@@ -20,29 +20,32 @@ type sentState struct {
 	drains       string
 }
 
+// gapMax is the longest that new assignments wait for those before them.
+const gapMax = time.Second
+
 // sendUpdates sends an agent the current state whenever it differs from what the agent has.
 func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 	var has sentState
-	var gap time.Duration
+	var next time.Time // the earliest time for more assignments
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-c.wake:
 		}
-		if gap > 0 { // changes until then are sent together
+		if wait := time.Until(next); wait > 0 && c.stale.Load() { // documents alone do not wait
 			select {
 			case <-ctx.Done():
 				return context.Cause(ctx)
-			case <-time.After(gap):
+			case <-time.After(wait):
 			}
 		}
 		assigned, err := s.sendOnce(c, &has)
 		if err != nil {
 			return err
 		}
-		if gap = 0; assigned {
-			gap = s.gap()
+		if assigned > 0 {
+			next = time.Now().Add(s.gap(assigned))
 		}
 	}
 }
@@ -51,8 +54,8 @@ func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 // for each, a million assignments would leave 700 MB of garbage.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// sendOnce sends what an agent has not received yet, and tells whether assignments were among it.
-func (s *Server) sendOnce(c *session, has *sentState) (assigned bool, err error) {
+// sendOnce sends what an agent has not received yet, and returns how many assignments it added or took away.
+func (s *Server) sendOnce(c *session, has *sentState) (assigned int, err error) {
 	buffer := buffers.Get().(*[]byte)
 	defer func() {
 		clear(*buffer) // it has secrets
@@ -60,19 +63,21 @@ func (s *Server) sendOnce(c *session, has *sentState) (assigned bool, err error)
 		buffers.Put(buffer)
 	}()
 	for _, m := range s.updates(c, has, buffer) {
-		assigned = assigned || m.GetAssignments() != nil
+		assigned += len(m.GetAssignments().GetAssignment()) + len(m.GetAssignments().GetGone())
 		if err := c.send(m); err != nil {
-			return false, err
+			return 0, err
 		}
 	}
 	return assigned, nil
 }
 
-// gap returns how long a session waits after it sent assignments, to send the next changes together.
-func (s *Server) gap() time.Duration {
+// gap returns how long a session waits after it sent assignments, to send the next changes together. A large plan comes
+// in many entries of the log, and each message makes the node report. A node that has just got many processes is busy
+// with them, so it loses little by waiting longer.
+func (s *Server) gap(assigned int) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Duration(len(s.sessions)) * assignmentCost
+	return min(time.Duration(len(s.sessions)*assigned)*assignmentCost, gapMax)
 }
 
 // updates returns what an agent has not received yet. It appends the assignments to a buffer.
