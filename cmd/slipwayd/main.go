@@ -14,6 +14,7 @@ import (
 
 	"slipway/agent/build"
 	"slipway/api"
+	_ "slipway/cmd/slipwayd/buffers" // for gRPC
 	"slipway/cmd/slipwayd/check"
 )
 

@@ -12,6 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/api/pb"
+	_ "slipway/cmd/slipwayd/buffers" // as in a real agent
 )
 
 // agent is one node. It has the session of a real agent, but its processes are simulated.
