@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -76,10 +75,11 @@ func (s CLI) deploymentFailed(ctx context.Context, u api.DeploymentUpdate) error
 func (s CLI) printURLs(u api.DeploymentUpdate) error {
 	for _, service := range u.Services {
 		how := shell.FormatDuration(deployDuration(u.Deployment))
-		if kept(u.Deployment.Receipt, service.Name) {
+		end := receiptOf(u.Deployment, service)
+		if end.Kept > 0 && end.Kept == end.Ready {
 			how = "kept"
 		}
-		text := fmt.Sprintf("%s v%d is live (%d/%d, %s)", service.Name, u.Release.Number, service.Ready, service.Count, how)
+		text := fmt.Sprintf("%s v%d is live (%d/%d, %s)", service.Name, u.Release.Number, end.Ready, end.Count, how)
 		if service.URL != "" {
 			text += " " + service.URL
 		}
@@ -90,11 +90,17 @@ func (s CLI) printURLs(u api.DeploymentUpdate) error {
 	return nil
 }
 
-// kept reports whether a deployment did not replace any copy of a service.
-func kept(r *api.Receipt, service api.ServiceName) bool {
-	return r != nil && slices.ContainsFunc(r.Services, func(s api.ServiceReceipt) bool {
-		return s.Service == service && s.Kept > 0 && s.Kept == s.Ready
-	})
+// receiptOf returns the copies of a service at the end of a deployment. By now, the next deployment may have started
+// others. Without a receipt, it returns those of now.
+func receiptOf(d api.Deployment, now api.ServiceInfo) api.ServiceReceipt {
+	if d.Receipt != nil {
+		for _, s := range d.Receipt.Services {
+			if s.Service == now.Name {
+				return s
+			}
+		}
+	}
+	return api.ServiceReceipt{Ready: now.Ready, Count: now.Count}
 }
 
 func deployDuration(d api.Deployment) time.Duration {
