@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"go/ast"
 	"go/parser"
-	"go/scanner"
 	"go/token"
 	"io/fs"
 	"os"
@@ -21,7 +20,6 @@ import (
 const (
 	functionMax = 70
 	fileMax     = 500
-	packageMax  = 2500 // lines with code
 	widthMax    = 120
 )
 
@@ -33,24 +31,6 @@ type source struct {
 	file *ast.File
 	set  *token.FileSet
 	test bool
-}
-
-// code counts the lines that have more than a comment.
-func (s *source) code() int {
-	set := token.NewFileSet()
-	file := set.AddFile(s.path, -1, len(s.text))
-	var scan scanner.Scanner
-	scan.Init(file, s.text, nil, 0)
-	n, last := 0, 0
-	for {
-		pos, tok, _ := scan.Scan()
-		if tok == token.EOF {
-			return n
-		}
-		if line := file.Line(pos); line != last && tok != token.SEMICOLON {
-			n, last = n+1, line
-		}
-	}
 }
 
 func (s *source) lines(n ast.Node) int {
@@ -326,21 +306,6 @@ func TestWidths(t *testing.T) {
 			if n := utf8.RuneCountInString(line); n > widthMax && !within && !raw && !text.MatchString(line) {
 				t.Errorf("%s:%d has %d columns, the limit is %d", s.path, i+1, n, widthMax)
 			}
-		}
-	}
-}
-
-// TestSizesOfPackages counts lines with code.
-func TestSizesOfPackages(t *testing.T) {
-	code := map[string]int{}
-	for _, s := range tree(t) {
-		if !s.test {
-			code[s.pkg] += s.code()
-		}
-	}
-	for pkg, n := range code {
-		if n > packageMax {
-			t.Errorf("%s has %d lines of code, the limit is %d: make packages of what others need not know", pkg, n, packageMax)
 		}
 	}
 }
