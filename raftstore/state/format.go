@@ -22,7 +22,7 @@ const (
 	// FormatFirst is the format of a rack that was never raised.
 	FormatFirst = view.FormatFirst
 	// formatPresent is the format of this version. New racks start with it.
-	formatPresent = 11
+	formatPresent = 12
 	// FormatPlatforms is the first format in which the rack knows the platforms of images.
 	FormatPlatforms = 4
 	// FormatBalancers is the first format in which services have balancers.
@@ -34,6 +34,8 @@ const (
 	// the sessions of users, and say when the end of an app is near. FormatReports is the first one in which the log has a
 	// short form for what nodes report.
 	FormatManaged, FormatCopies, FormatNotes, FormatReports = 8, 9, 10, 11
+	// FormatVolumes is the first format in which volumes have an identity and generations.
+	FormatVolumes = 12
 )
 
 // Later returns the commands that were added after the first format, by format.
