@@ -29,6 +29,17 @@ type App struct {
 	Expires time.Time `json:"expires,omitzero" since:"9"`
 	// EndNoted is set when an event has said that this end is near.
 	EndNoted bool `json:"end_noted,omitempty" since:"10"`
+	// Returned is when the app was restored after another one had had its name; zero if that never happened.
+	Returned time.Time `json:"returned,omitzero" since:"12"`
+}
+
+// NameSince returns since when the name has meant this app and no other. Events, log lines and metrics carry only the
+// name, so older ones may be those of another app.
+func (a *App) NameSince() time.Time {
+	if a.Returned.IsZero() {
+		return a.Created
+	}
+	return a.Returned
 }
 
 // BuildStatus is the status of a build.

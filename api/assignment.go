@@ -52,6 +52,8 @@ type BuildAssignment struct {
 	// Platforms are the platforms of the rack's nodes. An image that exists for several of them is mirrored for all of
 	// these.
 	Platforms []string `json:"platforms,omitempty"`
+	// AppCreated tells the app from others that had its name. Older servers do not send it.
+	AppCreated time.Time `json:"app_created,omitzero"`
 }
 
 // AssignmentSet is the complete, newest set of assignments for one node.

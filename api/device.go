@@ -87,6 +87,8 @@ type Grant struct {
 type Usage struct {
 	Amount
 	Grant
+	// Addresses is the number of processes that have an address. With and Without count them, Add and Sub do not.
+	Addresses int `json:"addresses,omitempty"`
 }
 
 // Add returns the usage with one more process.
@@ -111,12 +113,13 @@ func (u Usage) Sub(ask Amount, g *Grant) Usage {
 
 // Empty reports whether nothing is held.
 func (u Usage) Empty() bool {
-	return u.Amount == (Amount{}) && len(u.HostPorts)+len(u.Devices) == 0
+	return u.Amount == (Amount{}) && len(u.HostPorts)+len(u.Devices) == 0 && u.Addresses == 0
 }
 
 // Same reports whether two usages hold the same, in any order.
 func (u Usage) Same(v Usage) bool {
-	return u.Amount == v.Amount && len(u.HostPorts) == len(v.HostPorts) && len(u.Devices) == len(v.Devices) &&
+	return u.Amount == v.Amount && u.Addresses == v.Addresses &&
+		len(u.HostPorts) == len(v.HostPorts) && len(u.Devices) == len(v.Devices) &&
 		len(without(u.HostPorts, v.HostPorts))+len(without(u.Devices, v.Devices)) == 0
 }
 

@@ -80,4 +80,6 @@ type Token struct {
 	Apps    []AppName `json:"apps,omitempty"` // empty is all apps
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"`
+	// Deleted are those of Apps that were deleted. The token does not reach other apps that have their names now.
+	Deleted []AppName `json:"deleted,omitempty"`
 }
