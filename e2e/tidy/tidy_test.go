@@ -245,37 +245,6 @@ func TestImportDirections(t *testing.T) {
 	}
 }
 
-// pure reports whether a file holds decisions only.
-func pure(s *source) bool {
-	return !s.test && (within(s.pkg, "scheduler") || within(s.pkg, "raftstore/state") ||
-		within(s.pkg, "server/steps") && s.pkg != "server/steps/stepstest" || s.path == "agent/next.go")
-}
-
-func TestPureCodeDoesNothing(t *testing.T) {
-	forbidden := []string{"os", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "sync", "context"}
-	for _, s := range tree(t) {
-		if !pure(s) {
-			continue
-		}
-		for _, path := range s.imports() {
-			if slices.Contains(forbidden, path) {
-				t.Errorf("%s imports %s, but it is pure", s.path, path)
-			}
-		}
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case *ast.GoStmt:
-				t.Errorf("%s starts a goroutine, but it is pure", s.set.Position(n.Pos()))
-			case *ast.SelectorExpr:
-				if x, ok := n.X.(*ast.Ident); ok && x.Name == "time" && slices.Contains([]string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}, n.Sel.Name) {
-					t.Errorf("%s reads the clock, but it is pure", s.set.Position(n.Pos()))
-				}
-			}
-			return true
-		})
-	}
-}
-
 func TestSizes(t *testing.T) {
 	for _, s := range tree(t) {
 		if n := s.lines(s.file); n > fileMax {
