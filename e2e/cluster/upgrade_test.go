@@ -34,10 +34,10 @@ func buildNext(t *testing.T) (dir string) {
 	return dir
 }
 
-// TestUpgrade takes a rack of the released version to the present one, and on to the next, in part back,
+// TestUpgrade takes a rack of the last release to the present one, and on to the next, in part back,
 // and there again, machine by machine and under load: no request fails, and no process is touched by it.
 func TestUpgrade(t *testing.T) {
-	present, next, released := programs.Need(t), buildNext(t), programs.Released(t)
+	present, next, released := programs.Need(t), buildNext(t), programs.LastRelease().Programs(t)
 	r := start(t, released, 3, 3)
 	r.Tools = present
 	r.deploy("shop", copies)
@@ -126,13 +126,10 @@ func (r *rack) change(p *rig.Part, bin string) {
 
 // versionOf is what the programs of a directory call themselves.
 func versionOf(t *testing.T, dir string) string {
-	switch {
-	case dir == programs.Need(t):
+	if dir == programs.Need(t) {
 		return presentVersion
-	case filepath.Base(dir) == nextVersion:
-		return nextVersion
 	}
-	return programs.ReleasedVersion
+	return filepath.Base(dir)
 }
 
 // runsVersion waits until the rack knows the version of a machine, and until its router, where it has

@@ -12,57 +12,71 @@ import (
 	"testing"
 )
 
-// ReleasedCommit is the newest released version. The current version has to be compatible with it: it can open its
-// data, racks accept its clients and machines, and code that uses its packages still compiles.
-const ReleasedCommit = "2b630054a849d9e5f937b20f999700b565f68eff"
+// Release is a released version. The current version has to be compatible with it: it can open its data, racks accept
+// its clients, and code that uses its packages still compiles.
+type Release struct {
+	Version string // what its programs report
+	Commit  string
+}
 
-// ReleasedVersion is the version that the programs of the released version report.
-const ReleasedVersion = "released"
+// Releases returns all released versions, the oldest first.
+func Releases() []Release {
+	return []Release{
+		{"0.1.0", "2b630054a849d9e5f937b20f999700b565f68eff"},
+		{"0.2.0", "e7a829ae3d735893ed0a3b7706f3203dcf7b57e1"},
+	}
+}
 
-// ReleasedTree returns a temporary directory with the sources of the released version. If the Git history does not
-// contain them, it skips the test.
-func ReleasedTree(t testing.TB) (dir string) {
+// LastRelease returns the newest released version. Its machines work together with those of the current one.
+func LastRelease() Release {
+	all := Releases()
+	return all[len(all)-1]
+}
+
+// Tree returns a temporary directory with the sources of the release. If the Git history does not contain them, it
+// skips the test.
+func (r Release) Tree(t testing.TB) (dir string) {
 	t.Helper()
 	root, err := root()
 	if err != nil {
 		t.Skip(err)
 	}
-	tree, err := git("-C", root, "archive", ReleasedCommit)
+	tree, err := git("-C", root, "archive", r.Commit)
 	if err != nil {
-		t.Skipf("the history here lacks the released version, which this test compares with; in a shallow clone, get it with: git fetch --unshallow\n%v", err)
+		t.Skipf("the history here lacks version %s, which this test compares with; in a shallow clone, get it with: git fetch --unshallow\n%v", r.Version, err)
 	}
 	dir = t.TempDir()
 	unpack := exec.Command("tar", "-x", "-C", dir)
 	unpack.Stdin = bytes.NewReader(tree)
 	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("unpack the released version: %v\n%s", err, out)
+		t.Fatalf("unpack version %s: %v\n%s", r.Version, err, out)
 	}
 	return dir
 }
 
-// Released returns a directory with the CLI and the programs for machines, from the released version. They are built
-// once, and stay in bin/ until "make clean".
-func Released(t testing.TB) (dir string) {
+// Programs returns a directory with the CLI and the programs for machines, from the release. It is named like the
+// version. They are built once, and stay in bin/ until "make clean".
+func (r Release) Programs(t testing.TB) (dir string) {
 	t.Helper()
 	root, err := root()
 	if err != nil {
 		t.Skip(err)
 	}
-	shared := filepath.Join(root, "bin")
-	dir = filepath.Join(shared, "released-"+ReleasedCommit[:7])
+	shared := filepath.Join(root, "bin", "released")
+	dir = filepath.Join(shared, r.Version)
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
-	tree := ReleasedTree(t)
+	tree := r.Tree(t)
 	if err := os.MkdirAll(shared, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	part, err := os.MkdirTemp(shared, "released-*.part")
+	part, err := os.MkdirTemp(shared, "*.part")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(part) // already renamed, unless something failed
-	err = buildIn(tree, part, "-trimpath", "-ldflags", "-s -X main.version="+ReleasedVersion, "slipway/cmd/slipway",
+	err = buildIn(tree, part, "-trimpath", "-ldflags", "-s -X main.version="+r.Version, "slipway/cmd/slipway",
 		"slipway/cmd/slipwayd", "slipway/cmd/sliplog")
 	if err == nil {
 		err = os.Rename(part, dir)

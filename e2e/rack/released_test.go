@@ -305,11 +305,19 @@ func (r *rack) keeps(app, since string, before map[string][]any) {
 	}
 }
 
-// TestReleasedVersion fills a rack of the released version and goes on with it as the present one. What the
+// TestReleasedVersions fills a rack of each released version and goes on with it as the present one. What the
 // rack knows is still there and what runs goes on, and the CLIs of both versions work with the racks of both.
-func TestReleasedVersion(t *testing.T) {
+func TestReleasedVersions(t *testing.T) {
 	t.Parallel()
-	present, old := programs.Need(t), programs.Released(t)
+	for _, release := range programs.Releases() {
+		t.Run(release.Version, func(t *testing.T) {
+			t.Parallel()
+			continues(t, programs.Need(t), release.Programs(t))
+		})
+	}
+}
+
+func continues(t *testing.T, present, old string) {
 	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: old})
 	want := r.types("one", habits...)
 	r.Tools = present

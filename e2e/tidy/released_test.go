@@ -16,9 +16,15 @@ import (
 	"slipway/e2e/programs"
 )
 
-// TestReleasedPackages: programs that import packages of the released version also compile with the current ones.
+// TestReleasedPackages: programs that import packages of a released version also compile with the current ones.
 func TestReleasedPackages(t *testing.T) {
-	old, today := packages(t, programs.ReleasedTree(t)), packages(t, "../..")
+	today := packages(t, "../..")
+	for _, r := range programs.Releases() {
+		t.Run(r.Version, func(t *testing.T) { compatible(t, packages(t, r.Tree(t)), today) })
+	}
+}
+
+func compatible(t *testing.T, old, today map[string]*types.Package) {
 	for path, was := range old {
 		is := today[path]
 		if is == nil {
@@ -43,7 +49,7 @@ func grown(change string) bool {
 func packages(t *testing.T, root string) map[string]*types.Package {
 	t.Helper()
 	// With -trimpath, the build cache also works for copies of a tree in other directories.
-	list := exec.Command("go", "list", "-trimpath", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}} {{.DepOnly}}", "./api/...", "./manifest")
+	list := exec.Command("go", "list", "-trimpath", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}} {{.DepOnly}}", "./api/...", "./manifest/...")
 	list.Dir = root
 	list.Env = append(os.Environ(), "CGO_ENABLED=0")
 	list.Stderr = t.Output()
@@ -59,7 +65,7 @@ func packages(t *testing.T, root string) map[string]*types.Package {
 			continue // unsafe has no file
 		}
 		compiled[path] = file
-		if !depOnly {
+		if !depOnly && !strings.Contains(path, "/internal/") {
 			named = append(named, path)
 		}
 	}
