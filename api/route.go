@@ -48,8 +48,8 @@ type Route struct {
 	HTTP     *HTTP       `json:"http,omitempty" since:"6"`
 	// CountRequests is set if the number of copies follows the requests.
 	CountRequests bool `json:"count_requests,omitempty" since:"6"`
-	// Wakes is set if the service may have no copy. A router then holds its requests and reports them, so that it gets
-	// one.
+	// Wakes is set if the service may have no copy for a while, because it sleeps or its last copy is being replaced. A
+	// router then holds its requests. With CountRequests it reports them, so that a service that sleeps gets a copy.
 	Wakes bool `json:"wakes,omitempty" since:"7"`
 	// Canary divides the clients between two releases; nil if any target may get any request.
 	Canary *RouteCanary `json:"canary,omitempty" since:"6"`

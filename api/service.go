@@ -51,6 +51,10 @@ type ServiceSpec struct {
 	Maximum int `json:"maximum"`
 	// Canary moves the clients share by share; nil replaces the copies only.
 	Canary *Canary `json:"canary,omitempty" since:"6"`
+	// Overlap lets the only copy start beside the one that it replaces, although both write to the same volumes.
+	Overlap bool `json:"overlap,omitzero" since:"12"`
+	// Watch is how long a new copy must run before it is ready; 0 means the default, see Watched.
+	Watch time.Duration `json:"watch,omitzero" since:"12"`
 
 	Scale Scale `json:"scale"`
 	// Agent runs one copy on every eligible node instead of Scale.Count copies.
@@ -157,6 +161,8 @@ type Health struct {
 	Path string `json:"path,omitempty"`
 	// Port overrides the service's port; 0 means no override.
 	Port int `json:"port,omitempty"`
+	// Ports means that a process is healthy only after each TCP port in ServiceSpec.Ports has accepted a connection.
+	Ports bool `json:"ports,omitzero" since:"12"`
 	// Host is the host name that HTTP and gRPC probes send; "" means the address of the process.
 	Host     string        `json:"host,omitempty" since:"4"`
 	Grace    time.Duration `json:"grace"`    // failures before this age do not count
