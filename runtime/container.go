@@ -137,7 +137,8 @@ type Mount struct {
 	Target   string    // absolute, clean
 	Size     api.Bytes // of a tmpfs; 0 is 64 MiB
 	ReadOnly bool
-	// Fill copies the image's files at Target, with owner and mode, into Source if that is an empty directory.
+	// Fill creates the directory Source if it does not exist, with the image's files at Target, their owners and modes.
+	// One that exists stays as it is, even if it is empty: another container may have it.
 	Fill bool
 }
 

@@ -6,50 +6,58 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/containerd/containerd/v2/core/mount"
 	continuity "github.com/containerd/continuity/fs"
-	"golang.org/x/sys/unix"
 
 	"slipway/runtime"
 )
 
-// fill copies the image's files into empty volumes, so that a user who is not root can write there, if the image
-// allows it. Each volume is filled atomically: a crash leaves only a partial copy beside it.
+// fill creates the volumes that do not exist yet, from the image's files, so that a user who is not root can write
+// there, if the image allows it. A volume appears whole, so that it exists is the record that it was filled. A crash
+// leaves only a partial copy beside it.
 func (e *Engine) fill(ctx context.Context, s *runtime.Spec) error {
-	e.filling.Lock() // two copies of a service may share a new volume
-	defer e.filling.Unlock()
 	for _, m := range s.Mounts {
-		if !m.Fill || !isEmpty(m.Source) {
+		if !m.Fill || exists(m.Source) {
 			continue
 		}
-		layers, err := e.client.SnapshotService(snapshotter).Mounts(ctx, string(s.ID))
-		if err != nil {
-			return fmt.Errorf("volume at %s: %w", m.Target, classify(err))
-		}
-		err = mount.WithTempMount(ctx, layers, func(root string) error { return copyInto(m.Source, root, m.Target) })
-		if err != nil {
+		if err := e.fillOne(ctx, s, m); err != nil {
 			return fmt.Errorf("volume at %s: copy what the image has there: %w", m.Target, err)
 		}
 	}
 	return nil
 }
 
-func isEmpty(dir string) bool {
-	list, err := os.ReadDir(dir)
-	return err == nil && len(list) == 0
+func (e *Engine) fillOne(ctx context.Context, s *runtime.Spec, m runtime.Mount) error {
+	e.filling.Lock() // two processes of a service may share a new volume
+	defer e.filling.Unlock()
+	if exists(m.Source) {
+		return nil
+	}
+	layers, err := e.client.SnapshotService(snapshotter).Mounts(ctx, string(s.ID))
+	if err != nil {
+		return classify(err)
+	}
+	return mount.WithTempMount(ctx, layers, func(root string) error { return copyTo(m.Source, root, m.Target) })
 }
 
-// copyInto replaces an empty directory by a copy of the one at path below root, if that exists.
-func copyInto(dir, root, path string) error {
+// exists is true unless a path is known not to exist.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// copyTo creates dir as a copy of the directory at path below root, or empty if there is none.
+func copyTo(dir, root, path string) error {
 	from, err := continuity.RootPath(root, path)
 	if err != nil {
 		return err
 	}
 	if info, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
-		return nil
+		return os.Mkdir(dir, 0o755)
 	}
-	part := dir + ".part"
+	part := dir + "@part" // no volume has such a name
 	if err := os.RemoveAll(part); err != nil {
 		return err
 	}
@@ -57,8 +65,22 @@ func copyInto(dir, root, path string) error {
 	if err := continuity.CopyDir(part, from); err != nil {
 		return err
 	}
-	if err := unix.Rename(part, dir); err != nil { // os.Rename cannot replace a directory, not even an empty one
-		return fmt.Errorf("rename %s: %w", part, err)
+	if err := syncTree(part); err != nil { // or a power cut could leave empty files, which nothing fills again
+		return err
 	}
-	return nil
+	return os.Rename(part, dir) // never replaces a directory
+}
+
+// syncTree writes the files and directories below dir to the disk.
+func syncTree(dir string) error {
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() && !entry.Type().IsRegular() {
+			return err
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.Sync(), f.Close())
+	})
 }

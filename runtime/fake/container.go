@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -73,6 +74,9 @@ func (e *Engine) Create(_ context.Context, s runtime.Spec) error {
 			return api.Errorf(api.CodeNotFound, "container %s: device %s: not found", s.ID, path)
 		}
 	}
+	if err := fill(s.Mounts); err != nil {
+		return fmt.Errorf("container %s: %w", s.ID, err)
+	}
 	c := &container{spec: s, image: image, command: command, state: runtime.ContainerCreated, done: make(chan struct{})}
 	if s.Log.Dir != "" {
 		c.log, _ = logfmt.NewWriter(s.Log.Dir, int64(s.Log.Max)) // the writer retries after an error
@@ -84,6 +88,19 @@ func (e *Engine) Create(_ context.Context, s runtime.Spec) error {
 	c.sizes = make(chan runtime.Size, 1)
 	c.sizes <- s.Size
 	e.containers[s.ID] = c
+	return nil
+}
+
+// fill creates the volumes that do not exist. They are empty, because the images of the fake have no files.
+func fill(mounts []runtime.Mount) error {
+	for _, m := range mounts {
+		if !m.Fill {
+			continue
+		}
+		if err := os.Mkdir(m.Source, 0o755); err != nil && !os.IsExist(err) {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -173,21 +173,38 @@ grep -c ptest /etc/hosts; ls /deep/a/b | wc -l; grep -c " /rw .*nosuid,nodev" /p
 	if b, err := os.ReadFile(filepath.Join(source, "file")); string(b) != "data\n" {
 		l.Errorf("on the host: %q, %v", b, err)
 	}
-	volume := filepath.Join(l.Dir, string(l.id()))
-	if err := os.MkdirAll(volume, 0o755); err != nil {
-		l.Fatal(err)
-	}
-	image := l.pulled(Image{Files: []File{{Name: "data/", User: 1000}, {Name: "data/first", Text: "hello\n", User: 1000}}})
-	for _, c := range [][2]string{
-		{"cat /data/first; stat -c %u /data; rm /data/first; touch /data/second", "hello\n1000\n"}, {"ls /data", "second\n"},
-	} {
-		s := l.sh(c[0])
-		s.Image, s.User, s.Mounts = image, "1000", []runtime.Mount{{Source: volume, Target: "/data", Fill: true}}
-		l.expectOutput("a volume of an image whose user is not root", s, c[1])
-	}
 	missing := l.sh("true")
 	missing.Mounts = []runtime.Mount{{Source: filepath.Join(l.Dir, "not-there"), Target: "/data"}}
 	l.expectCode("a source that is not there", l.Engine.Create(l.ctx(), missing), api.CodeInvalid)
+	filledOnce(l)
+}
+
+// filledOnce: a new volume gets the image's files. From then on it stays the same directory, also while it is empty, so
+// a container that has it can still write after another one was created.
+func filledOnce(l *testCase) {
+	volume := filepath.Join(l.Dir, string(l.id()))
+	neighbour := filepath.Join(volume+".part", "kept") // a volume with a similar name
+	if err := os.MkdirAll(neighbour, 0o755); err != nil {
+		l.Fatal(err)
+	}
+	image := l.pulled(Image{Files: []File{{Name: "data/", User: 1000}, {Name: "data/first", Text: "hello\n", User: 1000}}})
+	with := func(script string) runtime.Spec {
+		s := l.sh(script)
+		s.Image, s.User, s.Mounts = image, "1000", []runtime.Mount{{Source: volume, Target: "/data", Fill: true}}
+		return s
+	}
+	l.expectOutput("a new volume of an image whose user is not root",
+		with("cat /data/first; stat -c %u /data; rm /data/first"), "hello\n1000\n")
+	running := l.start(with("sleep 1000"))
+	l.expectOutput("a volume that was emptied", with("ls /data; echo end"), "end\n")
+	write := runtime.ExecSpec{Args: []string{"/bin/sh", "-c", "touch /data/second"}}
+	if _, said, code := l.exec(running.ID, write); code != 0 {
+		l.Errorf("the container that had the volume all the time cannot write: %s", said)
+	}
+	l.expectOutput("what another container wrote", with("ls /data"), "second\n")
+	if _, err := os.Stat(neighbour); err != nil {
+		l.Errorf("another volume: %v", err)
+	}
 }
 
 func readOnly(l *testCase) {
