@@ -163,7 +163,8 @@ func volumeNode(s State, k api.ServiceKey) api.NodeID {
 	return ""
 }
 
-// volumeNodes iterates over the slots and nodes of copies with volumes that ran or were placed, oldest first.
+// volumeNodes iterates over the slots and nodes of copies with volumes that ran or were placed, oldest first. Other
+// processes with these volumes come last: the hook of a first deployment runs before any copy.
 func volumeNodes(s State, k api.ServiceKey) iter.Seq2[int, api.NodeID] {
 	return func(yield func(int, api.NodeID) bool) {
 		for _, p := range copies(s, k) {
@@ -171,6 +172,11 @@ func volumeNodes(s State, k api.ServiceKey) iter.Seq2[int, api.NodeID] {
 				continue
 			}
 			if spec, ok := s.Spec(p.Release, k.Service); ok && keepsData(spec) && !yield(p.Slot, p.Node) {
+				return
+			}
+		}
+		for _, p := range borrowers(s, k) {
+			if !yield(api.LentSlot, p.Node) {
 				return
 			}
 		}

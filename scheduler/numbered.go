@@ -27,7 +27,8 @@ func (r *run) numbered(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reas
 	for slot, node := range volumeNodes(r.state, d.svc.Key) {
 		home[slot] = cmp.Or(home[slot], node)
 	}
-	for slot := 1; slot <= d.svc.Scaled(spec.Scale).Count && missing > 0; slot++ {
+	// Copies that a later release keeps have the count of their own release in spec.
+	for slot := 1; slot <= max(w.Count, d.svc.Scaled(spec.Scale).Count) && missing > 0; slot++ {
 		if !held[slot] {
 			missing--
 			r.number(d, spec, w.Release, slot, home[slot], waiting)

@@ -84,6 +84,8 @@ type run struct {
 	builds   map[api.NodeID]int     // started by this plan
 	victims  map[api.ProcessID]bool // evicted by this plan
 	promised map[int32]bool         // nodes with room reserved for copies that wait
+	// lent has the nodes where this plan gives volumes to a one-off, timer or hook.
+	lent map[api.ServiceKey]api.NodeID
 	draft
 }
 
@@ -183,6 +185,9 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		r.place(d.svc.Key, w.Release, nodes.q.ask, r.copy(slot, r.cluster.ids[i], h, grant), missing)
 		missing--
 		d.alive++
+		if keepsData(spec) { // the first copy creates the volumes that all share
+			nodes.q.volumeNode = r.cluster.ids[i]
+		}
 		if len(d.svc.Want) > 1 { // so that the next release avoids these nodes too
 			d.live = append(d.live, &api.Process{Release: w.Release, Slot: slot, Node: r.cluster.ids[i]})
 		}
@@ -229,7 +234,7 @@ func (r *run) pending(p *api.Process) {
 		one.HostPorts = nil // only copies of the service get its ports
 		q.spec = &one
 		if keepsData(spec) {
-			q.volumeNode = volumeNode(r.state, p.Key())
+			q.volumeNode = r.lentNode(p.Key(), spec)
 		}
 	}
 	nodes := newSearch(r.cluster, r.cluster.shapeOf(r.state, q.spec, q.ask), q)
@@ -240,6 +245,12 @@ func (r *run) pending(p *api.Process) {
 		return
 	}
 	node := r.cluster.ids[i]
+	if q.spec.LendsVolumes() {
+		if r.lent == nil {
+			r.lent = map[api.ServiceKey]api.NodeID{}
+		}
+		r.lent[p.Key()] = node
+	}
 	if p.Kind == api.KindBuild {
 		if r.builds == nil {
 			r.builds = map[api.NodeID]int{}

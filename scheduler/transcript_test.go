@@ -17,7 +17,7 @@ import (
 // TestTranscripts plays the stories in testdata. Their commands:
 //
 //	node <id> [cpu= mem= disk= gpu= pool= down cordoned draining label.x= attr.x=]
-//	spec <release> <service> [cpu= mem= disk= gpu= agent singleton volume priority= pool=
+//	spec <release> <service> [cpu= mem= disk= gpu= agent singleton volume stateful overlap priority= pool=
 //	     platforms= constraint= affinity= spread=]          (constraint=(attribute,operator,value))
 //	want <service> [<release>=<count> …]
 //	ready|exit|stopped|lost <service> <release> <slot>…  what the agents report
@@ -144,6 +144,10 @@ func playSpec(t *testing.T, name string, args []datadriven.CmdArg) *api.ServiceS
 			s.Singleton = true
 		case "volume":
 			s.Volumes = []api.Volume{{Name: "data", Path: "/data"}}
+		case "stateful":
+			s.Volumes = []api.Volume{{Name: "data", Path: "/data", PerCopy: true}}
+		case "overlap":
+			s.Overlap = true
 		case "priority":
 			s.Priority = number(t, v[0])
 		case "pool":

@@ -168,10 +168,10 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 	return s, err
 }
 
-// mounts creates the directories of a process. Of the volumes, a one-off gets only those in memory.
+// mounts creates the directories of a process. A one-off gets no path of the host, and no volume of a resource.
 func (c *Engine) mounts(ctx context.Context, a *api.Assignment) (out []runtime.Mount, err error) {
 	for _, v := range a.Spec.Volumes {
-		if a.Run != nil && !v.Memory {
+		if a.Run != nil && !v.Memory && (!v.Kept() || !a.Spec.LendsVolumes()) {
 			continue
 		}
 		m, err := c.mount(a, v)
@@ -224,7 +224,7 @@ func environ(env map[string]string) []string {
 // hostPaths are the only host paths that a volume may name. All are mounted read-only.
 var hostPaths = []string{"/proc", "/sys/fs/cgroup"}
 
-// mount returns the mount of a volume and creates its directory.
+// mount returns the mount of a volume. The runtime creates its directory, from the image.
 func (c *Engine) mount(a *api.Assignment, v api.Volume) (runtime.Mount, error) {
 	switch {
 	case v.Memory:
@@ -235,8 +235,8 @@ func (c *Engine) mount(a *api.Assignment, v api.Volume) (runtime.Mount, error) {
 		}
 		return runtime.Mount{Source: filepath.Clean(v.Host), Target: v.Path, ReadOnly: true}, nil
 	}
-	dir := filepath.Join(c.volumeDir(a), filepath.Base(filepath.Clean("/"+v.Directory(a.Slot))))
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	dir := filepath.Join(c.volumeDir(a), filepath.Base(filepath.Clean("/"+v.Directory(cmp.Or(a.Slot, api.LentSlot)))))
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return runtime.Mount{}, api.Errorf(api.CodeInternal, "volume %q of service %s: %w", v.Name, a.Service, err)
 	}
 	return runtime.Mount{Source: dir, Target: v.Path, ReadOnly: v.ReadOnly, Fill: true}, nil

@@ -21,8 +21,8 @@ func (s CLI) runCommand() *cobra.Command {
 	timeout := shell.Period(time.Hour)
 	c := s.NewCommand(shell.Command{
 		Use: "run SERVICE [-- COMMAND...]", Names: shell.ServiceNames, Short: "Run a one-off process",
-		Long: "Run a command in a new process with the image and environment of a service. The exit code is that of\n" +
-			"the process. If the connection breaks, the command connects again. If you disconnect, the rack stops\n" +
+		Long: "Run a command in a new process with the image, environment and volumes of a service. The exit code is\n" +
+			"the process's. If the connection breaks, the command connects again. If you disconnect, the rack stops\n" +
 			"the process after a minute, unless you use --detach.\n" +
 			"A command in one pair of quotes is split into words as in a manifest.",
 		Example: "  slipway run web -- bin/migrate\n  slipway run web \"bin/migrate --all\"\n  slipway run web --release v3 -- sh\n  slipway run worker --detach -- bin/reindex",

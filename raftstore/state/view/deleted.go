@@ -68,6 +68,24 @@ func (v *View) VolumeProcesses(app api.AppName) (keepers []*api.Process) {
 			keepers = append(keepers, p)
 		}
 	}
+	return v.withBorrowers(keepers, all)
+}
+
+// formatLent is the first format in which a one-off, timer or hook can record where volumes are.
+const formatLent = 12
+
+// withBorrowers adds a process for each service whose volumes no copy has had, but a one-off, timer or hook: that of a
+// first deployment that failed, for example.
+func (v *View) withBorrowers(keepers, all []*api.Process) []*api.Process {
+	for _, p := range all {
+		if v.format < formatLent || p.Kind != api.KindRun && p.Kind != api.KindTimer || p.Observed.Started.IsZero() {
+			continue
+		}
+		known := slices.ContainsFunc(keepers, func(k *api.Process) bool { return k.Service == p.Service })
+		if spec, ok := v.Spec(p.Release, p.Service); ok && !known && spec.LendsVolumes() {
+			keepers = append(keepers, p)
+		}
+	}
 	return keepers
 }
 
@@ -75,7 +93,7 @@ func (v *View) VolumeProcesses(app api.AppName) (keepers []*api.Process) {
 func KeptVolumes(spec *api.ServiceSpec, slot int) (names []string) {
 	for _, v := range spec.Volumes {
 		if v.Kept() {
-			names = append(names, v.Directory(slot))
+			names = append(names, v.Directory(cmp.Or(slot, api.LentSlot)))
 		}
 	}
 	return names

@@ -160,6 +160,11 @@ func (s Processes) newRun(v *state.View, a *api.App, r *pb.RunRequest, req core.
 	if size := len(strings.Join(r.GetCommand(), " ")); size > commandMax {
 		return nil, api.Errorf(api.CodeExhausted, "the command is %d bytes long, the limit is %d", size, commandMax)
 	}
+	if len(r.GetCommand()) == 0 && spec.LendsVolumes() && (spec.GuardsVolume() || spec.Stateful()) {
+		return nil, api.Errorf(api.CodeInvalid,
+			"without a command, the image would start a second %s on the same volume; name one: slipway run %s -a %s -- COMMAND",
+			spec.Name, spec.Name, a.Name)
+	}
 	ask, err := runAsk(spec, r)
 	if err != nil {
 		return nil, err
