@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 )
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
@@ -40,13 +39,12 @@ func values(t *testing.T, s *Store, from, to time.Time) (out []float64) {
 			if !slices.Equal(one.Labels, []string{"__name__", "load", "app", "shop"}) {
 				t.Errorf("series %q", one.Labels)
 			}
-			chunk, err := chunkenc.FromData(chunkenc.EncXOR, one.Chunk)
+			points, err := Decode(one.Chunk)
 			if err != nil {
 				return err
 			}
-			for it := chunk.Iterator(nil); it.Next() != chunkenc.ValNone; {
-				_, v := it.At()
-				out = append(out, v)
+			for _, p := range points {
+				out = append(out, p.Value)
 			}
 		}
 		return nil

@@ -38,7 +38,7 @@ type Query struct {
 // Series is what a series has in one hour.
 type Series struct {
 	Labels []string `json:"labels"` // name, value, and so on
-	// Chunk has the samples, in the XOR encoding of Prometheus. They are not always in order of time.
+	// Chunk has the samples, in the XOR encoding of Prometheus; see Decode. They are not always in order of time.
 	Chunk []byte `json:"chunk,omitempty"`
 }
 

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 )
 
 const (
@@ -37,12 +35,6 @@ type Store struct {
 	current map[string]*series
 	saved   time.Time
 	full    bool // the limit of series was reached in this hour
-}
-
-// series is one series in the current hour.
-type series struct {
-	chunk    *chunkenc.XORChunk
-	appender chunkenc.Appender
 }
 
 // Sample is one value of a series.
@@ -80,12 +72,7 @@ func (s *Store) Add(at time.Time, samples []Sample) error {
 				s.full = true
 				continue
 			}
-			chunk := chunkenc.NewXORChunk()
-			appender, err := chunk.Appender()
-			if err != nil {
-				return fmt.Errorf("history of metrics: %w", err)
-			}
-			one = &series{chunk, appender}
+			one = newSeries()
 			s.current[sample.Labels] = one
 		}
 		one.appender.Append(0, at.UnixMilli(), sample.Value)
@@ -108,14 +95,19 @@ func (s *Store) enter(at time.Time) {
 		}
 	}
 	s.hour, s.current, s.full, s.saved = hour, map[string]*series{}, false, at
+	damaged := 0
 	err := readFile(s.path(hour), func(labels string, chunk []byte) error {
-		one := &series{chunk: chunkenc.NewXORChunk()}
-		one.chunk.Reset(slices.Clone(chunk))
-		var err error
-		one.appender, err = one.chunk.Appender()
-		s.current[labels] = one
-		return err
+		// The bytes of a chunk do not say at which bit it ends, so nothing can be appended to them.
+		if points, err := Decode(chunk); err == nil {
+			s.current[labels] = seriesOf(points)
+		} else {
+			damaged++
+		}
+		return nil
 	})
+	if damaged > 0 {
+		s.log.Warn("damaged series of this hour begin anew", "series", damaged)
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.log.Warn("metrics of this hour begin anew", "err", err)
 		clear(s.current)

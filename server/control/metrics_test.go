@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/durable/history"
@@ -234,7 +236,8 @@ func TestWhyTellsLoadTargetAndNeed(t *testing.T) {
 	f, loads := newFixture(t), map[api.ProcessID]api.Load{"web1": {CPU: 120, Memory: 100 * api.MiB}, "web2": {CPU: 90, Memory: 100 * api.MiB}}
 	f.run(api.ServiceSpec{Name: "web", Scale: api.Scale{
 		Min: 2, Max: 4, Ask: api.Amount{CPU: 100, Memory: 128 * api.MiB},
-		Targets: &api.ScaleTargets{CPU: 70, Memory: 90, Queries: &[]api.ScaleQuery{{Query: "vector(500)", Value: 10}, {Query: "sum(", Value: 1}}},
+		Targets: &api.ScaleTargets{CPU: 70, Memory: 90, Queries: &[]api.ScaleQuery{{Query: "vector(500)", Value: 10}, {Query: "sum(", Value: 1},
+			{Query: "vector(2.495e131)", Value: 15}, {Query: "vector(-3)", Value: 15}}},
 	}}, "n1", "n2")
 	s := control.New(control.Config{
 		Store: f, Callers: &caller{name: "ann"}, Agents: metricNodes{}, Scheduler: server.Planner{}, Rand: func() uint64 { return f.index },
@@ -261,6 +264,8 @@ func TestWhyTellsLoadTargetAndNeed(t *testing.T) {
 		"follows its memory, which is 200 MiB; a copy is to have 115.2 MiB, so it needs 2 of at most 4",
 		"follows vector(500), which is 500; a copy is to have 10, so it needs 4 of at most 4",
 		"loses no copy, because sum( is not known: the query cannot be answered: 1:5: parse error: unclosed left parenthesis",
+		"follows vector(2.495e131), which is 2.495e+131; a copy is to have 15, so it needs 4 of at most 4",
+		"loses no copy, because vector(-3) is not known: it is -3, and a load is not below 0",
 	}
 	if got := told(); !slices.Equal(got, want) {
 		t.Errorf("%s", strings.Join(got, "\n"))
@@ -303,5 +308,55 @@ func TestTimeOfRequests(t *testing.T) {
 		if got, err := s.MetricValue(t.Context(), "shop", query); math.Abs(got-want) > 0.01 || err != nil {
 			t.Errorf("%s: %v, %v, want %v", query, got, err, want)
 		}
+	}
+}
+
+// damagedNodes answer as their history says, but one series has a chunk that a restart of version 0.2.0 has damaged.
+type damagedNodes struct{ metricNodes }
+
+// OpenStream implements control.Agents.
+func (n damagedNodes) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (core.Stream, error) {
+	chunk := chunkenc.NewXORChunk()
+	for i := range 20 {
+		if i == 5 {
+			chunk.Reset(slices.Clone(chunk.Bytes()))
+		}
+		appender, err := chunk.Appender()
+		if err != nil {
+			break // it cannot read its own chunk any more
+		}
+		appender.Append(0, now.Add(-time.Hour).UnixMilli()+int64(10_000*i+i%3), float64(i))
+	}
+	bad := []history.Series{{Labels: []string{"__name__", "jobs", "app", "shop", "queue", "mail"}, Chunk: chunk.Bytes()}}
+	stream, err := n.metricNodes.OpenStream(ctx, node, open)
+	if err != nil {
+		return nil, err
+	}
+	frames := append(frameList{{Kind: &pb.Frame_Answer{Answer: pb.Marshal(bad)}}}, *stream.(*frameList)...)
+	return &frames, nil
+}
+
+// TestDamagedSeries: a damaged series costs a query only itself. The answer says so, and the rack does not act on it.
+func TestDamagedSeries(t *testing.T) {
+	f, nodes := newFixture(t), metricNodes{}
+	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
+		store, err := history.Open(t.TempDir(), slog.New(slog.DiscardHandler))
+		if err == nil {
+			err = store.Add(now, []history.Sample{{Labels: history.Key("__name__", "jobs", "app", "shop", "instance", string(id)), Value: 15}})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		nodes[id] = store
+	}
+	s := control.New(control.Config{Store: f, Callers: &caller{name: "ann"}, Agents: damagedNodes{nodes}, Now: func() time.Time { return now }})
+	const query, told = "sum(max_over_time(jobs[2h]))", "damaged series are left out of the hour from "
+	answer, err := ask(t, s, "shop", api.MetricsQuery{Query: query, To: now})
+	if err != nil || len(answer.Series) != 1 || answer.Series[0].Points[0].Value != 45 ||
+		len(answer.Warnings) != 1 || !strings.Contains(answer.Warnings[0], told) {
+		t.Errorf("%+v, %v", answer, err)
+	}
+	if value, err := s.MetricValue(t.Context(), "shop", query); err == nil || !strings.Contains(err.Error(), told) {
+		t.Errorf("the rack acts on %g, %v", value, err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/util/annotations"
 	"golang.org/x/sync/errgroup"
 
@@ -122,6 +121,7 @@ type collection struct {
 	series   map[string][]point
 	count    int
 	warnings annotations.Annotations
+	missing  error // the last of the warnings
 }
 
 // collect asks all servers and nodes.
@@ -143,17 +143,25 @@ func (c *collector) collect(ctx context.Context, q history.Query) (*collection, 
 			if err == nil || ctx.Err() != nil || api.CodeOf(err) == api.CodeExhausted {
 				return err
 			}
-			err = fmt.Errorf("the metrics of %s are missing: %w", m.name, err)
-			c.mu.Lock()
-			c.missing = err
-			c.mu.Unlock()
 			found.mu.Lock()
-			found.warnings.Add(err)
-			found.mu.Unlock()
+			defer found.mu.Unlock()
+			found.lack(fmt.Errorf("the metrics of %s are missing: %w", m.name, err))
 			return nil
 		})
 	}
-	return found, group.Wait()
+	err := group.Wait()
+	if found.missing != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.missing = found.missing
+	}
+	return found, err
+}
+
+// lack records that a part of the answer is missing. The caller holds f.mu.
+func (f *collection) lack(err error) {
+	f.missing = err
+	f.warnings.Add(err)
 }
 
 // visible reports whether the caller may see a series. Those without an app are about the rack.
@@ -214,18 +222,15 @@ func (f *collection) add(part []history.Series) error {
 		key := history.Key(s.Labels...)
 		points := f.series[key]
 		if s.Chunk != nil {
-			chunk, err := chunkenc.FromData(chunkenc.EncXOR, s.Chunk)
+			all, err := history.Decode(s.Chunk)
 			if err != nil {
-				return fmt.Errorf("values of %q: %w", s.Labels, err)
+				f.lack(err)
+				continue
 			}
-			it := chunk.Iterator(nil)
-			for it.Next() != chunkenc.ValNone {
-				if at, value := it.At(); at >= from && at <= to {
-					points = append(points, point{at, value})
+			for _, p := range all {
+				if p.At >= from && p.At <= to {
+					points = append(points, point{p.At, p.Value})
 				}
-			}
-			if err := it.Err(); err != nil {
-				return fmt.Errorf("values of %q: %w", s.Labels, err)
 			}
 		}
 		if f.count += len(points) - len(f.series[key]); f.count > samplesMax {

@@ -3,7 +3,6 @@ package metrics
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
@@ -32,6 +31,9 @@ func (m Metrics) Targets(ctx context.Context, v *state.View, key api.ServiceKey,
 		low = 0
 	}
 	for _, f := range m.figures(ctx, v, key, scale) {
+		if f.err == nil && f.total < 0 {
+			f.err = fmt.Errorf("it is %.4g, and a load is not below 0", f.total)
+		}
 		if f.err != nil {
 			out = append(out, fmt.Sprintf("loses no copy, because %s is not known: %v", f.name, f.err))
 			continue
@@ -41,7 +43,7 @@ func (m Metrics) Targets(ctx context.Context, v *state.View, key api.ServiceKey,
 				f.target))
 			continue
 		}
-		need := min(max(low, int(math.Ceil(f.total/f.target))), scale.Max)
+		need := min(max(low, steps.CopiesFor(f.total, f.target)), scale.Max)
 		out = append(out, fmt.Sprintf("follows %s, which is %.4g%s; a copy is to have %.4g%s, so it needs %d of at most %d",
 			f.name, f.total, f.unit, f.target, f.unit, need, scale.Max))
 	}

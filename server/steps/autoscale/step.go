@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"slipway/server/steps"
 )
 
 // Interval is the time between two measurements of a service.
@@ -39,7 +41,7 @@ type Metric struct {
 
 // number writes a value of the measure.
 func (m *Metric) number(v float64) string {
-	if v < 10 {
+	if v < 10 || v >= 1e15 {
 		return fmt.Sprintf("%.3g%s", v, m.Unit)
 	}
 	return fmt.Sprintf("%.0f%s", v, m.Unit)
@@ -47,7 +49,8 @@ func (m *Metric) number(v float64) string {
 
 // usable reports whether the measure is known and makes sense.
 func (m *Metric) usable() bool {
-	return m.Known && !math.IsNaN(m.Total) && !math.IsInf(m.Total, 0) && m.Total >= 0 && m.Target > 0
+	return m.Known && !math.IsNaN(m.Total) && !math.IsInf(m.Total, 0) && m.Total >= 0 && m.Target > 0 &&
+		!math.IsInf(m.Target, 0)
 }
 
 // History is what this server remembers of a service since it became the leader. The zero value is ready to use.
@@ -135,7 +138,7 @@ func (h *History) need(now time.Time, copies int, figures []Metric) (need int, w
 				load = f.Target * float64(copies)
 			}
 		}
-		if n := max(1, int(math.Ceil(load/f.Target))); n > need {
+		if n := max(1, steps.CopiesFor(load, f.Target)); n > need {
 			need, why = n, fmt.Sprintf("%s is %s, and a copy is to have %s", f.Name, f.number(load), f.number(f.Target))
 		}
 	}
@@ -147,7 +150,7 @@ func mean(list []float64) float64 {
 	for _, n := range list {
 		sum += n
 	}
-	return sum / float64(len(list))
+	return min(sum, math.MaxFloat64) / float64(len(list))
 }
 
 func minutes(d time.Duration) string { return fmt.Sprintf("%.0f minutes", d.Minutes()) }

@@ -50,11 +50,12 @@ func TestGoesDownSlowly(t *testing.T) {
 // the manifest allows.
 func TestUnknownTakesNothingAway(t *testing.T) {
 	for name, f := range map[string]Metric{
-		"not measured": {Name: "cpu", Target: 100},
-		"not a number": {Name: "cpu", Total: math.NaN(), Target: 100, Known: true},
-		"endless":      {Name: "cpu", Total: math.Inf(1), Target: 100, Known: true},
-		"negative":     {Name: "cpu", Total: -5, Target: 100, Known: true},
-		"no target":    {Name: "cpu", Total: 50, Known: true},
+		"not measured":   {Name: "cpu", Target: 100},
+		"not a number":   {Name: "cpu", Total: math.NaN(), Target: 100, Known: true},
+		"endless":        {Name: "cpu", Total: math.Inf(1), Target: 100, Known: true},
+		"negative":       {Name: "cpu", Total: -5, Target: 100, Known: true},
+		"endless target": {Name: "cpu", Total: 50, Target: math.Inf(1), Known: true},
+		"no target":      {Name: "cpu", Total: 50, Known: true},
 	} {
 		var h History
 		for at := time.Duration(0); at < 3*window; at += Interval {
@@ -65,6 +66,25 @@ func TestUnknownTakesNothingAway(t *testing.T) {
 		}
 		if n, why := h.Next(noon, 5, 1, 3, []Metric{f}); n != 3 || why != "the manifest allows 1 to 3 copies" {
 			t.Errorf("%s: %d copies: %q", name, n, why)
+		}
+	}
+}
+
+// TestHugeLoads: a load that needs more copies than an int holds adds copies, and never takes any away.
+func TestHugeLoads(t *testing.T) {
+	for _, f := range []Metric{
+		{Name: "jobs", Total: 2.495e131, Target: 15, Known: true},
+		{Name: "jobs", Total: math.MaxFloat64, Target: 15, Known: true},
+		{Name: "jobs", Total: 45, Target: math.SmallestNonzeroFloat64, Known: true},
+	} {
+		var h History
+		copies := 3
+		for at := time.Duration(0); at < 2*window; at += Interval {
+			n, why := h.Next(noon.Add(at), copies, 1, 20, []Metric{f})
+			if n != min(2*copies, 20) || len(why) > 120 {
+				t.Fatalf("%g for %g: from %d to %d copies after %s: %s", f.Total, f.Target, copies, n, at, why)
+			}
+			copies = n
 		}
 	}
 }
