@@ -21,9 +21,6 @@ import (
 	"slipway/raftstore/state"
 )
 
-// limitedFor is how long a name waits after an authority refused it because of a limit, without saying for how long.
-const limitedFor = time.Hour
-
 // tellAgain is the wait before an authority is told a new e-mail address again after an error.
 const tellAgain = time.Hour
 
@@ -33,6 +30,10 @@ type authority struct {
 	transport *http.Transport
 	now       func() time.Time
 	allowed   time.Time
+	// limited means that it has refused because of a limit, and not said for how long.
+	limited bool
+	// away means that the last request got no answer, or an error of the authority itself.
+	away bool
 }
 
 // authority returns a client for the authority in the state.
@@ -58,6 +59,7 @@ func (a *authority) close() { a.transport.CloseIdleConnections() }
 // RoundTrip sends a request, and remembers when the authority allows the next one.
 func (a *authority) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := a.transport.RoundTrip(req)
+	a.away = err != nil || res.StatusCode >= http.StatusInternalServerError
 	if err != nil || res.StatusCode != http.StatusTooManyRequests && res.StatusCode != http.StatusServiceUnavailable {
 		return res, err
 	}
@@ -67,7 +69,7 @@ func (a *authority) RoundTrip(req *http.Request) (*http.Response, error) {
 	} else if at, err := http.ParseTime(after); err == nil {
 		a.allowed = at
 	} else if res.StatusCode == http.StatusTooManyRequests {
-		a.allowed = a.now().Add(limitedFor)
+		a.limited = true
 	}
 	return res, nil
 }

@@ -20,12 +20,6 @@ import (
 // requestMax is how long the request for one certificate may take.
 const requestMax = 4 * time.Minute
 
-// delays are the waits after failures in a row. Authorities allow 5 an hour for a name; this is 3 in the first hour.
-var delays = []time.Duration{time.Minute, 10 * time.Minute, 100 * time.Minute, 24 * time.Hour}
-
-// unresolvedMax is the longest wait after a failure for which the authority was not asked.
-const unresolvedMax = 10 * time.Minute
-
 // challengeTypes are tried in turns, one in each request: what prevents one may let the other through.
 var challengeTypes = []api.ChallengeType{api.ChallengeHTTP, api.ChallengeTLS}
 
@@ -40,7 +34,7 @@ func (r *runner) request(ctx context.Context, v *state.View, host string) {
 	defer cancel()
 	way, s, err := r.solver(ctx, limited, v, old)
 	if err != nil {
-		r.postpone(ctx, host, err)
+		r.postpone(ctx, old, err)
 		return
 	}
 	a, err := r.authority(c)
@@ -57,28 +51,36 @@ func (r *runner) request(ctx context.Context, v *state.View, host string) {
 	}
 	var late *lateRecord
 	if errors.As(err, &late) {
-		r.postpone(ctx, host, err)
+		r.postpone(ctx, old, err)
 		return
 	}
 	if ctx.Err() != nil {
 		return // the next leader continues
 	}
-	delete(r.unresolved, host)
-	next := r.Now().Add(delays[min(old.Failures, len(delays)-1)])
-	if a != nil && a.allowed.After(next) {
-		next = a.allowed
+	failure := state.FailCertificate{Host: host, Problem: explain(c, err), Ended: ended(err)}
+	if a != nil && a.away {
+		failure.Next = r.soon(old)
+	} else {
+		delete(r.unresolved, host)
+		failure.Next, failure.Asked = afterRefusal(old, a != nil && a.limited, r.Now()), true
 	}
-	r.put(ctx, state.FailCertificate{Host: host, Problem: explain(c, err), Next: next, Asked: true, Ended: ended(err)})
+	if a != nil && a.allowed.After(failure.Next) {
+		failure.Next = a.allowed
+	}
+	r.put(ctx, failure)
 }
 
 // postpone records what is in the way of a name before the authority has checked anything.
-func (r *runner) postpone(ctx context.Context, host string, err error) {
-	if ctx.Err() != nil {
-		return
+func (r *runner) postpone(ctx context.Context, old *state.Certificate, err error) {
+	if ctx.Err() == nil {
+		r.put(ctx, state.FailCertificate{Host: old.ID, Problem: err.Error(), Next: r.soon(old)})
 	}
-	wait := min(time.Minute<<min(r.unresolved[host], 10), unresolvedMax)
-	r.unresolved[host]++
-	r.put(ctx, state.FailCertificate{Host: host, Problem: err.Error(), Next: r.Now().Add(wait)})
+}
+
+// soon counts a failure that no limit of the authority counts, and returns when to try again.
+func (r *runner) soon(old *state.Certificate) time.Time {
+	r.unresolved[old.ID]++
+	return afterObstacle(old, r.unresolved[old.ID]-1, r.Now())
 }
 
 // obtain gets a certificate. The account is created before the first order, and again if the authority has lost it.

@@ -71,7 +71,7 @@ const (
 // runner is the loop of one leader.
 type runner struct {
 	Config
-	// unresolved counts, for each name, the failures in a row before the authority was asked.
+	// unresolved counts, for each name, the failures in a row before the authority has checked anything.
 	unresolved map[string]int
 	// ask is when to ask the authority again whether a certificate must be renewed sooner.
 	ask map[string]time.Time
