@@ -85,15 +85,20 @@ func stopProcesses(v *state.View, app api.AppName) (cmds []state.Command, live b
 }
 
 // processes keeps, for each service, the newest ended processes, those of the newest deployment for a while, the last
-// ones of each slot, and the last one that ran.
+// ones of each slot, and the last one that ran. One-offs have a rule of their own.
 func processes(v *state.View, a *api.App, now time.Time, r *state.Reap) {
-	ended := map[historyKey][]*api.Process{}
+	ended, runs := map[historyKey][]*api.Process{}, map[runsKey][]*api.Process{}
 	for p := range v.ProcessesOfApp(a.Name) {
 		if p.Live() {
 			continue
 		}
 		if b, ok := v.Build(p.Build); ok && !b.Status.Ended() {
 			continue // its result is still needed
+		}
+		if isOneOff(p) {
+			of := runsKey{p.Service, succeeded(p)}
+			runs[of] = append(runs[of], p)
+			continue
 		}
 		of := historyKey{service: p.Service}
 		if p.Kind == api.KindTimer {
@@ -124,6 +129,9 @@ func processes(v *state.View, a *api.App, now time.Time, r *state.Reap) {
 				r.Processes = append(r.Processes, p.ID)
 			}
 		}
+	}
+	for _, list := range runs {
+		r.Processes = append(r.Processes, oldRuns(list, now)...)
 	}
 	slices.Sort(r.Processes)
 }
@@ -157,6 +165,9 @@ func (k *retention) lastRun(p *api.Process) bool {
 	slot := 0
 	if spec, ok := k.v.Spec(p.Release, p.Service); ok && spec.Stateful() {
 		slot = p.Slot
+	}
+	if p.Kind != api.KindService {
+		slot = -1 // a hook does not take the place of the copy that had the volumes
 	}
 	last := !k.ran[slot]
 	k.ran[slot] = true
