@@ -29,9 +29,6 @@ type process struct {
 	rack bool // it is a part of the rack itself
 }
 
-// rackApp stands where the lines of apps have their app.
-const rackApp = "slipway"
-
 // listEvery is how often the drains look for logs of new processes. A process that writes 50 MB/s fills its log in less
 // than twice that time.
 const listEvery = 200 * time.Millisecond
@@ -61,7 +58,7 @@ func (c *catalog) list(now time.Time) (map[string]*process, int, error) {
 			p = &process{Log: target.Log{App: l.App, Service: l.Service, Process: l.Process},
 				dir: filepath.Join(c.logs.Root(), name)}
 			if p.rack = l.App == ""; p.rack {
-				p.App = rackApp
+				p.App = target.RackApp
 			}
 		}
 		next[name] = p

@@ -38,8 +38,10 @@ type drain struct {
 	queue   queue
 	seen    int // version of the catalog
 	sources map[string][]*source
-	flight  []sent // lines that may not have arrived, oldest first
-	flying  int    // how many
+	groups  []*group // the same sources, by service
+	turn    int      // the group that was read last
+	flight  []sent   // lines that may not have arrived, oldest first
+	flying  int      // how many
 	stored  time.Time
 	fresh   int           // lines that were sent since
 	idle    time.Duration // how long it sleeps without lines
@@ -206,30 +208,30 @@ func (d *drain) finish(now time.Time) {
 			return true
 		})
 	}
+	d.groups = groupsOf(open)
 	d.mu.Lock()
 	d.open = open
 	d.mu.Unlock()
 }
 
-// fill reads lines from the logs in turn, until the queue is full or no log has more.
+// fill reads lines from the services in turn, until the queue is full or no log has more.
 func (d *drain) fill(now time.Time) {
 	d.queue.reset()
-	for more := true; more && !d.queue.full(); {
-		more = false
-		for _, list := range d.sources {
-			for _, s := range list {
-				if s.due.After(now) {
-					continue
-				}
-				some, err := s.pull(&d.queue, now)
-				if err != nil {
-					d.log.Warn("log not read", "process", s.Process, "err", err)
-				}
-				if some && s.stored == unstored {
-					s.store(d.reader, s.begin, d.log) // at once, so that the writer keeps what follows
-				}
-				more = more || some
-			}
+	peek := func(s *source) bool {
+		some, err := s.peek(now)
+		if err != nil {
+			d.log.Warn("log not read", "process", s.Process, "err", err)
+		}
+		if some && s.stored == unstored {
+			s.store(d.reader, s.begin, d.log) // at once, so that the writer keeps what follows
+		}
+		return some
+	}
+	// Each batch begins with the service after the last one that had its turn.
+	for idle := 0; idle < len(d.groups) && !d.queue.full(); {
+		d.turn = (d.turn + 1) % len(d.groups)
+		if idle++; d.groups[d.turn].pull(&d.queue, peek) {
+			idle = 0
 		}
 	}
 	d.mu.Lock()
@@ -297,7 +299,7 @@ func (d *drain) take(n int, next Decision) (fresh, dropped uint64) {
 			continue
 		}
 		item, seq := q.items[i], q.lines[i].Seq
-		if seq >= item.source.counted && item.lost == 0 {
+		if item.fresh {
 			fresh++
 		}
 		dropped += item.lost

@@ -113,16 +113,16 @@ func (r *receiver) Send(ctx context.Context, lines []target.Line) target.Outcome
 	case target.Accepted:
 		r.accept(lines)
 		o.Problem = ""
-	case target.Refused, target.Denied:
+	case target.Refused:
 		r.refused += len(lines)
 	case target.TooLarge:
 		if len(lines) == 1 {
 			r.refused++
 		}
-	case target.Partly: // the first line is bad, the last comes too early
+	case target.Partly: // the first line is bad, the second comes too early
 		if r.refused++; len(lines) > 1 {
-			o.Again = []int{len(lines) - 1}
-			r.accept(lines[1 : len(lines)-1])
+			o.Again = []int{1}
+			r.accept(lines[2:])
 		}
 		o.Refused = 1
 	case target.Broken:
@@ -244,6 +244,9 @@ func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered
 	}
 	if arrived+uint64(r.refused) != 2*lines || len(r.notes) > 0 {
 		return fmt.Sprintf("%d lines arrived and %d were refused, of %d; notes %q", arrived, r.refused, 2*lines, r.notes)
+	}
+	if restart == len(pauses) && (left.Sent != arrived || left.Dropped != uint64(r.refused)) {
+		return fmt.Sprintf("%d lines arrived and %d were refused, but the drain has %+v", arrived, r.refused, left)
 	}
 	if left.Waiting != 0 || left.Problem != "" && r.refused == 0 || len(d.open) > 0 {
 		return fmt.Sprintf("at the end, the drain has %+v and %d open logs", left, len(d.open))

@@ -206,7 +206,7 @@ func (d *Drains) test(ctx context.Context, name string) (c api.DrainCounts, ok b
 	defer t.Close()
 	app := r.App
 	if app == "" {
-		app = rackApp
+		app = target.RackApp
 	}
 	o := t.Send(ctx, []target.Line{{
 		Log: &target.Log{App: app, Node: d.node, System: true}, Seq: 1, At: time.Now(), Stream: "system",

@@ -10,8 +10,6 @@ const (
 	// waitMin and waitMax limit the wait after a failure. It doubles each time.
 	waitMin = 500 * time.Millisecond
 	waitMax = time.Minute
-	// deniedMax limits the wait while the target refuses everything: each attempt costs a line.
-	deniedMax = 5 * time.Minute
 	// refusedWait is the wait after the target refused some lines for good. The next ones may be fine, but a target that
 	// refuses all of them should not get thousands of requests.
 	refusedWait = time.Second
@@ -62,32 +60,31 @@ func Next(p Pace, lines int, o target.Outcome, now time.Time, random float64) (P
 		if len(o.Again) == 0 {
 			return p, Decision{Refused: o.Refused}
 		}
-		return p.wait(o.Wait, waitMax, now, random), Decision{Again: o.Again, Refused: o.Refused}
+		return p.wait(o.Wait, now, random), Decision{Again: o.Again, Refused: o.Refused}
 	case target.Refused:
 		p.Until = now.Add(refusedWait)
 		return p, Decision{Refused: lines}
 	case target.Denied:
-		p.Limit = 1
-		return p.wait(o.Wait, deniedMax, now, random), Decision{Refused: lines}
+		p.Limit = 1 // for one line, the target can find out whether it is the reason
 	case target.Broken:
 		if lines == 0 {
 			p.Problem = "" // receivers may close idle connections
 		}
 		p.Broke = now
-		return p.wait(o.Wait, waitMax, now, random), Decision{All: true, Rewind: true}
+		return p.wait(o.Wait, now, random), Decision{All: true, Rewind: true}
 	}
-	return p.wait(o.Wait, waitMax, now, random), Decision{All: true}
+	return p.wait(o.Wait, now, random), Decision{All: true}
 }
 
 // wait returns the pace after another failure: it waits as long as the target asked, or exponentially longer each time.
 // The random part keeps the nodes from asking at the same moment.
-func (p Pace) wait(asked, limit time.Duration, now time.Time, random float64) Pace {
+func (p Pace) wait(asked time.Duration, now time.Time, random float64) Pace {
 	d := waitMin
-	for n := 0; n < p.Failures && d < limit; n++ {
+	for n := 0; n < p.Failures && d < waitMax; n++ {
 		d *= 2
 	}
 	p.Failures++
-	d = min(d, limit)
+	d = min(d, waitMax)
 	d = d/2 + time.Duration(random*float64(d/2))
 	p.Until = now.Add(max(d, min(asked, askedMax)))
 	return p

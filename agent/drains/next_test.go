@@ -32,7 +32,7 @@ func TestWhatFollowsFromAnAnswer(t *testing.T) {
 		{"bad lines", Pace{}, 100, target.Outcome{Verdict: target.Refused}, "limit 0, wait 1s, again false [], refused 100, rewind false"},
 		{"some again", Pace{}, 100, target.Outcome{Verdict: target.Partly, Again: []int{7}, Refused: 2}, "limit 0, wait 500ms, again false [7], refused 2, rewind false"},
 		{"some refused", Pace{}, 100, target.Outcome{Verdict: target.Partly, Refused: 2}, "limit 0, wait 0s, again false [], refused 2, rewind false"},
-		{"wrong password", Pace{}, 100, target.Outcome{Verdict: target.Denied}, "limit 1, wait 500ms, again false [], refused 100, rewind false"},
+		{"wrong password", Pace{}, 100, target.Outcome{Verdict: target.Denied}, "limit 1, wait 500ms, again true [], refused 0, rewind false"},
 		{"connection lost", Pace{}, 100, target.Outcome{Verdict: target.Broken}, "limit 0, wait 500ms, again true [], refused 0, rewind true"},
 	} {
 		if got := after(c.pace, c.lines, c.o); got != c.want {

@@ -19,6 +19,7 @@ type item struct {
 	source *source
 	from   uint64 // the line stands for all entries from here to its own number
 	lost   uint64 // lines that were deleted before they were sent
+	fresh  bool   // it is a line that was never sent before
 }
 
 // Limits of a batch. Datadog accepts 1000 lines, and 5 MB as JSON, where a byte can become six.
@@ -29,17 +30,17 @@ const (
 
 func (q *queue) full() bool { return len(q.lines) >= linesMax || len(q.text) >= bytesMax }
 
-// add adds an entry. It returns false if there is nothing to send.
-func (q *queue) add(s *source, e *logfmt.Entry) bool {
-	line := target.Line{Log: &s.Log, Seq: e.Seq, At: e.Time, Stream: e.Stream.String()}
-	i := item{source: s, from: e.Seq}
+// add adds an entry, unless there is nothing to send.
+func (q *queue) add(s *source, e *logfmt.Entry) {
+	line := target.Line{Log: &s.Log, Seq: e.Seq, At: e.Time, Rank: s.rank(e), Stream: e.Stream.String()}
+	i := item{source: s, from: e.Seq, fresh: e.Seq >= s.counted && e.Stream != logfmt.Dropped}
 	text := e.Text
 	if s.System {
 		line.Stream = "system"
 	}
 	if e.Stream == logfmt.Dropped {
 		if i.from = max(e.Seq+1-e.Missing, s.counted); i.from > e.Seq {
-			return false // these were sent before they were deleted
+			return // these were sent before they were deleted
 		}
 		i.lost, line.Stream = e.Seq+1-i.from, "system"
 		text = fmt.Appendf(nil, "%d lines are missing here", i.lost)
@@ -52,7 +53,6 @@ func (q *queue) add(s *source, e *logfmt.Entry) bool {
 	line.Text = q.text[start:]
 	q.lines, q.items = append(q.lines, line), append(q.items, i)
 	s.waits++
-	return true
 }
 
 // reset empties the queue.

@@ -16,8 +16,6 @@ const (
 	// pollMin and pollMax limit the time between two looks at a log that has nothing new. It doubles each time.
 	pollMin = 20 * time.Millisecond
 	pollMax = 500 * time.Millisecond
-	// turnMax is how many lines a log may add to a batch before it is the turn of the next one.
-	turnMax = 256
 )
 
 // source is one log that a drain sends. All numbers are those of entries.
@@ -26,7 +24,14 @@ type source struct {
 	dir    string
 	reader *logfmt.Reader
 	begin  uint64 // where the reader started
-	read   uint64 // the next entry to read
+	read   uint64 // the next entry to put into the queue
+	// head is that entry, if peeked is set. Its text belongs to the reader.
+	head   logfmt.Entry
+	peeked bool
+	// tied is the first entry that has the time tiedAt, which is that of the last entry in the queue. It is zero until
+	// there is one.
+	tied   uint64
+	tiedAt time.Time
 	stored uint64 // the stored place, or unstored
 	// counted is the first entry that was never sent. Entries before it are sent again, and not counted again.
 	counted uint64
@@ -87,32 +92,68 @@ func (s *source) waiting() int64 {
 	return logfmt.SizeAfter(s.dir, p)
 }
 
-// pull adds up to turnMax lines to a queue. It returns false if there were none.
-func (s *source) pull(q *queue, now time.Time) (bool, error) {
-	n := 0
-	for n < turnMax && !q.full() {
-		e, err := s.reader.Next()
-		if errors.Is(err, io.EOF) {
-			s.ended = s.reader.Ended()
-			break
-		}
-		if err != nil {
-			s.due = now.Add(pollMax)
-			return false, err
-		}
-		s.read = e.Seq + 1
-		if q.add(s, &e) {
-			n++
-		}
+// peek reports whether the log has a next entry, and makes it the head. After a look without one, it does not look
+// again for a while.
+func (s *source) peek(now time.Time) (bool, error) {
+	if s.peeked || s.due.After(now) {
+		return s.peeked, nil
 	}
-	if n == 0 {
-		s.wait = min(max(2*s.wait, pollMin), pollMax)
+	var err error
+	switch s.head, err = s.reader.Next(); {
+	case errors.Is(err, io.EOF):
+		s.ended = s.reader.Ended()
 		s.due = now.Add(s.wait)
+		s.wait = min(max(2*s.wait, pollMin), pollMax)
 		return false, nil
+	case err != nil:
+		s.due = now.Add(pollMax)
+		return false, err
+	case s.head.Stream == logfmt.Dropped:
+		// The note about deleted entries belongs before those that follow, however old they are.
+		if at := logfmt.SegmentTime(s.dir, s.head.Seq+1); at.Before(s.head.Time) {
+			s.head.Time = at
+		}
 	}
-	s.wait, s.due = 0, time.Time{}
-	s.setPosition()
+	s.peeked, s.ended, s.wait = true, false, 0
 	return true, nil
+}
+
+// take moves the head into a queue.
+func (s *source) take(q *queue) {
+	q.add(s, &s.head)
+	s.read, s.peeked = s.head.Seq+1, false
+}
+
+// rank returns how many entries before e have the same time. It is the same when e is sent again, also after a restart.
+func (s *source) rank(e *logfmt.Entry) int {
+	if e.Stream == logfmt.Dropped {
+		return 0
+	}
+	switch {
+	case s.tied == 0:
+		s.tied, s.tiedAt = s.firstAt(e), e.Time
+	case !e.Time.Equal(s.tiedAt):
+		s.tied, s.tiedAt = e.Seq, e.Time
+	}
+	return int(e.Seq - s.tied)
+}
+
+// firstAt returns the first entry in the files that has the time of e.
+func (s *source) firstAt(e *logfmt.Entry) uint64 {
+	r := logfmt.NewReader(s.dir)
+	defer r.Close()
+	if e.Seq == 1 || r.SeekTime(e.Time.Add(-time.Nanosecond)) != nil { // a segment may begin among equal times
+		return e.Seq
+	}
+	for {
+		first, err := r.Next()
+		switch {
+		case err != nil || first.Seq >= e.Seq || first.Time.After(e.Time):
+			return e.Seq
+		case first.Time.Equal(e.Time):
+			return first.Seq
+		}
+	}
 }
 
 // absentMax is how long a drain waits for a log that does not exist, after the other log of the process has ended.
@@ -162,7 +203,7 @@ func (s *source) rewind(to uint64) error {
 	if to >= s.read {
 		return nil
 	}
-	s.read, s.wait, s.due, s.ended = to, 0, time.Time{}, false
+	s.read, s.wait, s.due, s.ended, s.peeked, s.tied = to, 0, time.Time{}, false, false, 0
 	return s.reader.SeekSeq(to)
 }
 

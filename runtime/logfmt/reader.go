@@ -453,6 +453,9 @@ func countEntries(path string) (uint64, error) {
 	}
 }
 
+// SegmentTime is FirstTime for the segment in dir that begins with an entry.
+func SegmentTime(dir string, first uint64) time.Time { return FirstTime(segmentPath(dir, first)) }
+
 // FirstTime returns the time of the first record of a segment, or a time in the far future if there is none.
 func FirstTime(path string) time.Time {
 	b := make([]byte, 20)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -28,8 +27,8 @@ func encode(b *bytes.Buffer, f endpoint.Format, lines []Line) string {
 	enc.SetEscapeHTML(false)
 	write := func(doc any) { _ = enc.Encode(doc) } // neither a buffer nor these types can fail
 	switch f {
-	case endpoint.Loki:
-		write(lokiBody(lines))
+	case endpoint.Loki, oldLoki:
+		write(lokiBody(lines, f != oldLoki))
 	case endpoint.Datadog:
 		write(datadogBody(lines))
 	case endpoint.OTLP:
@@ -68,49 +67,6 @@ func plainDocument(l *Line) plain {
 	}
 }
 
-// identity names a line. It is the same when the line is sent again.
-func identity(l *Line) string {
-	log := "out"
-	if l.System {
-		log = "system"
-	}
-	return fmt.Sprintf("%s-%s-%d", l.Process, log, l.Seq)
-}
-
-// lokiBody has one stream per service and node: Loki becomes slow with many streams. The lines of each are in order of
-// time.
-func lokiBody(lines []Line) object {
-	type key struct {
-		app     api.AppName
-		service api.ServiceName
-		node    string
-	}
-	var order []key
-	values := map[key][]*Line{}
-	for i := range lines {
-		l := &lines[i]
-		k := key{l.App, l.Service, l.Node}
-		if values[k] == nil {
-			order = append(order, k)
-		}
-		values[k] = append(values[k], l)
-	}
-	streams := []object{}
-	for _, k := range order {
-		slices.SortStableFunc(values[k], func(a, b *Line) int { return a.At.Compare(b.At) })
-		pairs := [][2]string{}
-		for _, l := range values[k] {
-			pairs = append(pairs, [2]string{strconv.FormatInt(l.At.UnixNano(), 10), string(l.Text)})
-		}
-		labels := map[string]string{"app": string(k.app), "node": k.node}
-		if k.service != "" {
-			labels["service"] = string(k.service)
-		}
-		streams = append(streams, object{"stream": labels, "values": pairs})
-	}
-	return object{"streams": streams}
-}
-
 func datadogBody(lines []Line) []object {
 	out := []object{}
 	for i := range lines {
@@ -126,13 +82,6 @@ func datadogBody(lines []Line) []object {
 		})
 	}
 	return out
-}
-
-func elasticsearchDocument(l *Line) object {
-	return object{
-		"@timestamp": l.At.UTC(), "message": string(l.Text), "service.name": cmp.Or(string(l.Service), string(l.App)),
-		"host.name": l.Node, "labels": object{"app": l.App, "process": l.Process, "stream": l.Stream},
-	}
 }
 
 // otlpBody has a resource for each log. In JSON, OpenTelemetry wants 64-bit numbers as text.
@@ -173,48 +122,6 @@ func attributes(pairs ...string) []object {
 		out = append(out, object{"key": pairs[i], "value": object{"stringValue": pairs[i+1]}})
 	}
 	return out
-}
-
-// judgeBulk reads the answer of Elasticsearch line by line: it is 200 even if the service refused all of them.
-func judgeBulk(body []byte, lines int) Outcome {
-	var answer struct {
-		Errors bool `json:"errors"`
-		Items  []map[string]struct {
-			Status int `json:"status"`
-			Error  struct {
-				Reason string `json:"reason"`
-			} `json:"error"`
-		} `json:"items"`
-	}
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return Outcome{Verdict: Denied, Problem: "the answer is not one of Elasticsearch: " + excerpt(body)}
-	}
-	if !answer.Errors {
-		return Outcome{}
-	}
-	if len(answer.Items) != lines {
-		return Outcome{Verdict: Again,
-			Problem: fmt.Sprintf("the answer tells of %d lines, not of %d", len(answer.Items), lines)}
-	}
-	o := Outcome{Verdict: Partly}
-	for i, item := range answer.Items {
-		for _, result := range item { // there is one
-			switch {
-			case result.Status/100 == 2, result.Status == 409: // 409: it has the line already
-				continue
-			case result.Status == 429, result.Status == 503:
-				o.Again = append(o.Again, i)
-			default:
-				o.Refused++
-			}
-			o.Problem = cmp.Or(o.Problem,
-				fmt.Sprintf("lines refused with status %d: %s", result.Status, excerpt([]byte(result.Error.Reason))))
-		}
-	}
-	if len(o.Again)+o.Refused == 0 {
-		return Outcome{}
-	}
-	return o
 }
 
 // judgePartial reads how many lines OpenTelemetry refused. It does not say which, and they must not be sent again.

@@ -14,7 +14,7 @@ import (
 type Log struct {
 	App     api.AppName
 	Service api.ServiceName
-	Process api.ProcessID
+	Process api.ProcessID // "" for a line that tests the target
 	Node    string
 	// System means that the node wrote the lines, and not the process.
 	System bool
@@ -23,11 +23,16 @@ type Log struct {
 // Line is one line of a log, or a part of a very long one.
 type Line struct {
 	*Log
-	Seq    uint64 // its number in the log
-	At     time.Time
+	Seq uint64 // its number in the log
+	At  time.Time
+	// Rank is how many lines before it in the log have the same time, as those of one write do.
+	Rank   int
 	Stream string // stdout, stderr or system
 	Text   []byte
 }
+
+// RackApp is the app of the lines that the rack itself writes.
+const RackApp = "slipway"
 
 // Verdict is what a target did with a batch.
 type Verdict int
@@ -45,7 +50,8 @@ const (
 	Refused
 	// TooLarge means that the target wants smaller batches.
 	TooLarge
-	// Denied means that the target refuses whatever the drain sends, for example because of a wrong password.
+	// Denied means that the target refuses until somebody repairs something, such as a password. The lines can be sent
+	// again later.
 	Denied
 	// Broken means that the connection ended. Target.Unsettled tells which lines may be lost, also of this batch.
 	Broken

@@ -85,6 +85,9 @@ func TestAnswersOfServices(t *testing.T) {
 		{"datadog", "", 413, Outcome{Verdict: TooLarge}},
 		{"loki", "", 204, Outcome{}},
 		{"loki", "entry too far behind", 400, Outcome{Verdict: Refused}},
+		{"loki", "entry too far behind,\nuser 'fake', total ignored: 1 out of 3 for stream: {}", 400, Outcome{Verdict: Partly, Refused: 1}},
+		{"loki", "entry too far behind,\nuser 'fake', total ignored: 1 out of 2 for stream: {}", 400, Outcome{Verdict: Refused}},
+		{"loki", "ingestion blocked", 260, Outcome{Verdict: Again}},
 		{"loki", "", 503, Outcome{Verdict: Again}},
 		{"otlp", `{"partialSuccess":{}}`, 200, Outcome{}},
 		{"otlp", `{"partialSuccess":{"rejectedLogRecords":"2","errorMessage":"no"}}`, 200, Outcome{Verdict: Partly, Refused: 2}},
@@ -93,6 +96,9 @@ func TestAnswersOfServices(t *testing.T) {
 		{"elasticsearch", `{"errors":false,"items":[]}`, 200, Outcome{}},
 		{"elasticsearch", `{"errors":true,"items":[{"create":{"status":201}},{"create":{"status":429}},{"create":{"status":400}}]}`, 200, Outcome{Verdict: Partly, Again: []int{1}, Refused: 1}},
 		{"elasticsearch", `{"errors":true,"items":[{"create":{"status":201}},{"create":{"status":409}},{"create":{"status":409}}]}`, 200, Outcome{}},
+		{"elasticsearch", `{"errors":true,"items":[{"create":{"status":403}},{"create":{"status":404}},{"create":{"status":500}}]}`, 200, Outcome{Verdict: Partly, Again: []int{0, 1, 2}}},
+		{"elasticsearch", `{"errors":true,"items":[{"create":{"status":400,"error":{"type":"index_closed_exception"}}},{"create":{"status":400,"error":{"type":"mapper_parsing_exception"}}},` +
+			`{"create":{"status":400,"error":{"type":"validation_exception"}}}]}`, 200, Outcome{Verdict: Partly, Again: []int{0, 2}, Refused: 1}},
 		{"elasticsearch", `<html>`, 200, Outcome{Verdict: Denied}},
 		{"elasticsearch", "", 503, Outcome{Verdict: Again}},
 	} {
@@ -126,6 +132,27 @@ func TestAnswersOfServices(t *testing.T) {
 	}
 }
 
+// TestIdentities: Elasticsearch answers that it has a line if it has another with the same ID, so no two may share one.
+func TestIdentities(t *testing.T) {
+	at, seen := time.Unix(1795467600, 0), map[string]bool{}
+	for _, l := range []Line{
+		{Log: &Log{App: "shop", Service: "web", Process: "p1"}, At: at},
+		{Log: &Log{App: "shop", Service: "web", Process: "p1", System: true}, At: at},
+		{Log: &Log{App: RackApp, Service: "agent", Process: "node-1"}, At: at},
+		{Log: &Log{App: RackApp, Service: "router", Process: "node-1"}, At: at},
+		{Log: &Log{App: RackApp, Service: "router", Process: "node-1"}, At: at.Add(time.Hour)}, // installed again
+		{Log: &Log{App: RackApp, Node: "node-1", System: true}, At: at},                        // tests
+		{Log: &Log{App: RackApp, Node: "node-2", System: true}, At: at},
+		{Log: &Log{App: RackApp, Node: "node-2", System: true}, At: at.Add(time.Second)},
+	} {
+		l.Seq = 1
+		if seen[identity(&l)] {
+			t.Errorf("%+v has the ID of another line, %s", l.Log, identity(&l))
+		}
+		seen[identity(&l)] = true
+	}
+}
+
 // TestDataStreamOfElasticsearch: lines go to the data stream in the URL, or else to one whose template is built in.
 func TestDataStreamOfElasticsearch(t *testing.T) {
 	for path, want := range map[string]string{
@@ -144,7 +171,7 @@ func TestDataStreamOfElasticsearch(t *testing.T) {
 func TestBodies(t *testing.T) {
 	for format, want := range map[endpoint.Format]string{
 		endpoint.JSON: `{"at":"2026-11-23T21:00:00Z","app":"shop","service":"web","process":"p1","node":"node-1","stream":"stderr","seq":1,"text":"line 1"}`,
-		endpoint.Loki: `{"streams":[{"stream":{"app":"shop","node":"node-1","service":"web"},"values":[["1795467600000000000","line 1"]]}]}`,
+		endpoint.Loki: `{"streams":[{"stream":{"app":"shop","node":"node-1","service":"web"},"values":[["1795467600000000000","line 1",{"process":"p1","stream":"stderr"}]]}]}`,
 		endpoint.Datadog: `[{"ddsource":"slipway","ddtags":"app:shop,process:p1,stream:stderr","hostname":"node-1","message":"line 1",` +
 			`"service":"web","status":"error","timestamp":1795467600000}]`,
 		endpoint.Elasticsearch: `{"create":{"_id":"p1-out-1"}}` + "\n" + `{"@timestamp":"2026-11-23T21:00:00Z","host.name":"node-1",` +

@@ -51,6 +51,37 @@ func newWeb(e endpoint.Endpoint, headers map[string]string, trust *tls.Config) *
 
 // Send sends the lines in one request.
 func (w *web) Send(ctx context.Context, lines []Line) Outcome {
+	o := w.post(ctx, lines)
+	if o.Verdict == Denied && len(lines) == 1 && lines[0].Process != "" {
+		return w.isolate(ctx, lines, o)
+	}
+	return o
+}
+
+// isolate finds out whether the target denies everything or only this line, as a firewall does that dislikes its text.
+// Such a line would hold up all others for ever. It is refused only if the target takes a harmless line twice, and then
+// denies this one twice: one of several servers behind a balancer may be broken, or the trouble may just have ended.
+func (w *web) isolate(ctx context.Context, line []Line, denied Outcome) Outcome {
+	l := &line[0]
+	harmless := []Line{{
+		Log: &Log{App: l.App, Node: l.Node, System: true}, Seq: 1, At: time.Now(), Stream: "system",
+		Text: fmt.Appendf(nil, "test of the drain, because the target did not take line %d of process %s", l.Seq, l.Process),
+	}}
+	for range 2 {
+		if w.post(ctx, harmless).Verdict != Accepted {
+			return denied
+		}
+	}
+	for range 2 {
+		if o := w.post(ctx, line); o.Verdict != Denied {
+			return o
+		}
+	}
+	return Outcome{Verdict: Refused, Problem: denied.Problem + "; it takes other lines"}
+}
+
+// post makes a request.
+func (w *web) post(ctx context.Context, lines []Line) Outcome {
 	w.body.Reset()
 	kind := encode(&w.body, w.endpoint.Format, lines)
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, w.endpoint.URL, bytes.NewReader(w.body.Bytes()))
@@ -74,6 +105,10 @@ func (w *web) Send(ctx context.Context, lines []Line) Outcome {
 	if err != nil && res.StatusCode/100 == 2 && w.endpoint.Format == endpoint.Elasticsearch {
 		return Outcome{Verdict: Again, Problem: fmt.Sprintf("the answer of %s broke off: %v", r.URL.Host, err)}
 	}
+	if w.endpoint.Format == endpoint.Loki && refusesMetadata(res.StatusCode, text) {
+		w.endpoint.Format = oldLoki
+		return w.post(ctx, lines)
+	}
 	o := judge(w.endpoint.Format, res.StatusCode, text, len(lines))
 	o.Wait = retryAfter(res.Header.Get("Retry-After"), time.Now())
 	if o.Verdict != Accepted && o.Problem == "" {
@@ -93,7 +128,14 @@ func (w *web) Close() { w.client.CloseIdleConnections() }
 
 // judge returns the verdict of an answer.
 func judge(f endpoint.Format, status int, body []byte, lines int) Outcome {
+	if f == oldLoki {
+		f = endpoint.Loki
+	}
 	switch {
+	case status == lokiBlocked && f == endpoint.Loki:
+		return Outcome{Verdict: Again}
+	case status == http.StatusBadRequest && f == endpoint.Loki:
+		return judgeIgnored(body, lines)
 	case status/100 == 2 && f == endpoint.Elasticsearch:
 		return judgeBulk(body, lines)
 	case status/100 == 2 && f == endpoint.OTLP:
