@@ -13,9 +13,10 @@ type Account struct {
 	Region string `json:"region"`
 	// Endpoint replaces the addresses of AWS, for a service with the same API; "" for AWS.
 	Endpoint string `json:"endpoint,omitempty"`
-	// Subnets and SecurityGroups are for databases and caches; without them AWS uses those of the default network.
-	Subnets        []string `json:"subnets,omitempty"`
-	SecurityGroups []string `json:"security_groups,omitempty"`
+	// Subnets and SecurityGroups are for databases and caches; without them AWS uses those of the default network. When
+	// the account is set again, nil keeps the old ones, and an empty list removes them.
+	Subnets        []string `json:"subnets,omitzero"`
+	SecurityGroups []string `json:"security_groups,omitzero"`
 	// AccessKey is the ID of the access key. If it is empty, servers look for keys as every program for AWS does.
 	AccessKey string `json:"access_key,omitempty"`
 	// Number is that of the account at AWS, which the rack has asked for.
@@ -81,7 +82,7 @@ type Resource struct {
 	ID   string           `json:"id"` // its name at AWS
 	App  api.AppName      `json:"app"`
 	Name api.ResourceName `json:"name"`
-	// Type is one of Kinds, and Options are what the rack has asked for.
+	// Type is one of Kinds, and Options are those that AWS has accepted, or is asked to create it with.
 	Type    string            `json:"type"`
 	Options map[string]string `json:"options,omitempty"`
 	Phase   Phase             `json:"phase"`

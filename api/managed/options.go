@@ -61,6 +61,7 @@ func databaseOptions() []Option {
 		flag("durable", Live, "false"),
 		flag("encrypted", Replace, "true"),
 		number("iops", Live, "", 1000, 256000),
+		number("maxStorage", Live, "", 22, 65536),
 		matching("parameterGroupName", Restart, "", `^[A-Za-z][A-Za-z0-9.-]{0,254}$`, "the name of a parameter group"),
 		matching("preferredBackupWindow", Live, "", `^[0-2][0-9]:[0-5][0-9]-[0-2][0-9]:[0-5][0-9]$`,
 			"a time in UTC such as 03:00-04:00"),
@@ -114,6 +115,9 @@ func (k Kind) Read(options map[string]string, parseFlag func(string) (value, ok 
 		if is, read := parseFlag(value); o.what == flagWhat && read {
 			value = strconv.FormatBool(is)
 		}
+		if n, err := strconv.Atoi(value); err == nil && o.to > 0 {
+			value = strconv.Itoa(n) // as AWS writes it
+		}
 		switch {
 		case !ok:
 			others = append(others, name)
@@ -149,7 +153,7 @@ func (k Kind) WithDefaults(options map[string]string) map[string]string {
 
 // Changes compares the options that a manifest names with those that the resource has. Changes are what AWS can
 // change, and stuck says for each other difference why it stays. Options that the manifest leaves out are never a
-// change, and neither are minor versions that AWS has installed itself.
+// change, and neither are minor versions that AWS has installed itself, or storage that it was allowed to add.
 func (k Kind) Changes(wanted, has map[string]string) (changes map[string]string, stuck []string) {
 	changes = map[string]string{}
 	for _, o := range k.Options {
@@ -157,6 +161,7 @@ func (k Kind) Changes(wanted, has map[string]string) (changes map[string]string,
 		is := has[o.Name]
 		switch {
 		case !named || want == is, o.Name == "version" && follows(is, want):
+		case o.grows && less(want, is) && wanted["maxStorage"] != "":
 		case o.Effect == Replace:
 			stuck = append(stuck, fmt.Sprintf("%s stays %s, because only a new resource can have %s", o.Name, cmp.Or(is, "unset"),
 				want))
@@ -188,4 +193,13 @@ func less(a, b string) bool {
 		}
 	}
 	return false
+}
+
+// Describe writes options for people, by name: "class: db.t3.small, storage: 50".
+func Describe(options map[string]string) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		all = append(all, name+": "+options[name])
+	}
+	return strings.Join(all, ", ")
 }
