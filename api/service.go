@@ -313,8 +313,9 @@ func (s *Service) Scaled(manifest Scale) Scale {
 		manifest.Count = 0
 		return manifest
 	}
-	if s.Auto != nil && (manifest.Targets != nil || manifest.Idle > 0) {
-		manifest.Count = min(max(s.Auto.Count, manifest.Min), manifest.Max)
+	if s.Auto != nil && manifest.Autoscaled() {
+		limits := s.Override.limit(manifest)
+		manifest.Count = min(max(s.Auto.Count, limits.Min), limits.Max)
 	}
 	return s.Override.Apply(manifest)
 }
@@ -332,15 +333,22 @@ type ScaleOverride struct {
 	Memory Bytes     `json:"memory,omitempty"`
 	Author string    `json:"author"`
 	At     time.Time `json:"at"`
+	// Min and Max replace the limits of autoscaling. They have no effect while Count is set.
+	Min *int `json:"min,omitzero" since:"12"`
+	Max *int `json:"max,omitzero" since:"12"`
 }
 
-// Over returns the override with its missing parts taken from an earlier one; either may be nil.
+// Over returns the override with its missing parts taken from an earlier one; either may be nil. New limits end an
+// earlier count, so that autoscaling goes on.
 func (o *ScaleOverride) Over(earlier *ScaleOverride) *ScaleOverride {
 	if o == nil || earlier == nil {
 		return o
 	}
 	next := *o
-	next.Count = cmp.Or(next.Count, earlier.Count)
+	if next.Min == nil && next.Max == nil {
+		next.Count = cmp.Or(next.Count, earlier.Count)
+	}
+	next.Min, next.Max = cmp.Or(next.Min, earlier.Min), cmp.Or(next.Max, earlier.Max)
 	next.CPU, next.Memory = cmp.Or(next.CPU, earlier.CPU), cmp.Or(next.Memory, earlier.Memory)
 	return &next
 }
@@ -350,7 +358,7 @@ func (o *ScaleOverride) Apply(s Scale) Scale {
 	if o == nil {
 		return s
 	}
-	if o.Count != nil {
+	if s = o.limit(s); o.Count != nil {
 		s.Count = *o.Count
 	}
 	if o.CPU > 0 {

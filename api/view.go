@@ -65,6 +65,8 @@ type ServiceInfo struct {
 	Waiting string     `json:"waiting,omitempty"`
 	// Certificate is the ID of the certificate that clients get for the first domain; "" if there is none.
 	Certificate string `json:"certificate,omitempty"`
+	// Targets are what autoscaling follows; nil for nothing.
+	Targets *ScaleTargets `json:"targets,omitempty"`
 }
 
 // ProcessInfo describes a process.
@@ -188,4 +190,6 @@ type DeploymentUpdate struct {
 	Release    ReleaseInfo   `json:"release"`
 	// Canaries are the services whose clients move share by share, and what each waits for.
 	Canaries []CanaryStatus `json:"canaries,omitempty"`
+	// Unmet is what the release wants of resources at AWS and does not have, once it is active.
+	Unmet []UnmetOptions `json:"unmet,omitempty"`
 }

@@ -104,6 +104,16 @@ type Scale struct {
 	Memory *api.Bytes
 	// Reset returns to the scale in the manifest.
 	Reset bool
+	// Min and Max are the limits of a service that is autoscaled. They end a count that was set before.
+	Min, Max *int
+}
+
+// copies converts a number of copies so that it cannot overflow. The rack rejects invalid ones.
+func copies(n *int) *int32 {
+	if n == nil {
+		return nil
+	}
+	return new(int32(min(max(*n, -1), 1<<30)))
 }
 
 // Scale overrides the scale of a service until it is reset.
@@ -111,11 +121,7 @@ func (c *Client) Scale(
 	ctx context.Context, app api.AppName, service api.ServiceName, s Scale,
 ) (api.ServiceInfo, error) {
 	r := &pb.ScaleRequest{App: string(app), Service: string(service), Reset_: s.Reset, RequestId: requestID()}
-	if s.Count != nil {
-		// Clamp the count so that it cannot overflow. The rack rejects invalid counts.
-		count := int32(min(max(*s.Count, -1), 1<<30))
-		r.Count = &count
-	}
+	r.Count, r.Min, r.Max = copies(s.Count), copies(s.Min), copies(s.Max)
 	if s.CPU != nil {
 		cpu := int64(*s.CPU)
 		r.Cpu = &cpu

@@ -2098,6 +2098,8 @@ type ScaleRequest struct {
 	Memory        *int64                 `protobuf:"varint,5,opt,name=memory,proto3,oneof" json:"memory,omitempty"` // bytes
 	Reset_        bool                   `protobuf:"varint,6,opt,name=reset,proto3" json:"reset,omitempty"`         // back to the manifest
 	RequestId     string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Min           *int32                 `protobuf:"varint,8,opt,name=min,proto3,oneof" json:"min,omitempty"` // the limits of autoscaling
+	Max           *int32                 `protobuf:"varint,9,opt,name=max,proto3,oneof" json:"max,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2179,6 +2181,20 @@ func (x *ScaleRequest) GetRequestId() string {
 		return x.RequestId
 	}
 	return ""
+}
+
+func (x *ScaleRequest) GetMin() int32 {
+	if x != nil && x.Min != nil {
+		return *x.Min
+	}
+	return 0
+}
+
+func (x *ScaleRequest) GetMax() int32 {
+	if x != nil && x.Max != nil {
+		return *x.Max
+	}
+	return 0
 }
 
 type WhyNotRequest struct {
@@ -5416,7 +5432,7 @@ const file_control_proto_rawDesc = "" +
 	"\x06parent\x18\b \x01(\tR\x06parent\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdb\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x02\n" +
 	"\fScaleRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x19\n" +
@@ -5425,10 +5441,14 @@ const file_control_proto_rawDesc = "" +
 	"\x06memory\x18\x05 \x01(\x03H\x02R\x06memory\x88\x01\x01\x12\x14\n" +
 	"\x05reset\x18\x06 \x01(\bR\x05reset\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\a \x01(\tR\trequestIdB\b\n" +
+	"request_id\x18\a \x01(\tR\trequestId\x12\x15\n" +
+	"\x03min\x18\b \x01(\x05H\x03R\x03min\x88\x01\x01\x12\x15\n" +
+	"\x03max\x18\t \x01(\x05H\x04R\x03max\x88\x01\x01B\b\n" +
 	"\x06_countB\x06\n" +
 	"\x04_cpuB\t\n" +
-	"\a_memory\"O\n" +
+	"\a_memoryB\x06\n" +
+	"\x04_minB\x06\n" +
+	"\x04_max\"O\n" +
 	"\rWhyNotRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x12\n" +

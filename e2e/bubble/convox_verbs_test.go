@@ -234,7 +234,8 @@ func processVerbs() []verb {
 		}},
 		{"scale web --min 3 --max 5", []ask{
 			{only: v3, row: "GET /system", want: `"version":"3\.24\.[6-9]"`},
-			{only: v3, row: "PUT /apps/{app}/services/{service}", path: "/apps/shop/services/web", form: url.Values{"min": {"3"}, "max": {"5"}}, want: "^ok\n$"},
+			{only: v3, row: "PUT /apps/{app}/services/{service}", path: "/apps/shop/services/web", form: url.Values{"min": {"3"}, "max": {"5"}}, status: 400, want: `^service "web" is not autoscaled`},
+			{only: v3, row: "PUT /apps/{app}/services/{service}", path: "/apps/shop/services/web", form: url.Values{"min": {"3"}}, want: "^ok\n$"},
 			{only: v3, row: "GET /apps/{app}/services", path: "/apps/shop/services", want: `"count":3,"cpu":500,"domain":"web.shop.rack.test"`},
 		}},
 		{"run web app exit 3", attached(nil)},

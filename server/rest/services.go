@@ -23,8 +23,8 @@ func serviceRoutes() []route {
 				{name: "memory", in: inForm, kind: kindNumber, least: 1, most: 64 << 20, doc: "MB"},
 				{name: "gpu", in: inForm, unsupported: true, doc: "set GPUs in the manifest (scale.gpu)"},
 				{name: "gpu-vendor", in: inForm, unsupported: true, doc: "set GPUs in the manifest (scale.gpu)"},
-				{name: "min", in: inForm, kind: kindNumber, most: 10_000, doc: "start processes until there are this many"},
-				{name: "max", in: inForm, kind: kindNumber, most: 10_000, doc: "stop processes until there are this many"},
+				{name: "min", in: inForm, kind: kindNumber, most: 10_000, doc: "fewest processes of autoscaling"},
+				{name: "max", in: inForm, kind: kindNumber, most: 10_000, doc: "most processes of autoscaling"},
 			},
 			serve: scaleService,
 		},
@@ -62,33 +62,31 @@ func listServices(c *call) error {
 	}), err)
 }
 
-// clampCount returns the number of copies that is closest to the current one and within the limits min and max, or nil
-// if the service does not exist. It is set once, as a fixed number: this is not autoscaling.
-func (c *call) clampCount() (*int, error) {
-	least, most := c.number("min", 0), c.number("max", numberMax)
-	if least > most {
-		return nil, api.Errorf(api.CodeInvalid, "parameter min: %d is more than max, which is %d", least, most)
+// optional returns a parameter that is a number; nil if it is not given.
+func (c *call) optional(name string) *int {
+	if n, ok := arg[int](c, name); ok {
+		return &n
 	}
-	list, err := c.rack.Services(c, c.app())
-	if err != nil {
-		return nil, err
-	}
-	i := slices.IndexFunc(list, func(s api.ServiceInfo) bool { return s.Name == c.service() })
-	if i < 0 {
-		return nil, nil // Scale returns the error
-	}
-	count := min(max(list[i].Count, least), most)
-	return &count, nil
+	return nil
 }
 
-func scaleService(c *call) (err error) {
-	var s client.Scale
-	_, least := arg[int](c, "min")
-	_, most := arg[int](c, "max")
-	if count, ok := arg[int](c, "count"); ok {
-		s.Count = &count
-	} else if least || most {
-		if s.Count, err = c.clampCount(); err != nil {
+// countForMin turns a minimum for a service that is not autoscaled into a count, as Convox does. It never stops a copy.
+func (c *call) countForMin(s *client.Scale) error {
+	list, err := c.rack.Services(c, c.app())
+	i := slices.IndexFunc(list, func(s api.ServiceInfo) bool { return s.Name == c.service() })
+	if i >= 0 && list[i].Max == 0 {
+		s.Count, s.Min = new(max(list[i].Count, *s.Min)), nil
+	}
+	return err
+}
+
+func scaleService(c *call) error {
+	s := client.Scale{Count: c.optional("count")}
+	if s.Count == nil {
+		s.Min, s.Max = c.optional("min"), c.optional("max")
+	}
+	if s.Min != nil && s.Max == nil {
+		if err := c.countForMin(&s); err != nil {
 			return err
 		}
 	}
@@ -100,6 +98,6 @@ func scaleService(c *call) (err error) {
 		memory := api.Bytes(n) * api.MiB
 		s.Memory = &memory
 	}
-	_, err = c.rack.Scale(c, c.app(), c.service(), s)
+	_, err := c.rack.Scale(c, c.app(), c.service(), s)
 	return c.ok(err)
 }

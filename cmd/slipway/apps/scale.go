@@ -22,12 +22,15 @@ func (s CLI) scaleCommand() *cobra.Command {
 		Use: "scale [SERVICE[=COUNT]]", Names: shell.ServiceNames, Short: "Show or change how many copies of a service run",
 		Long: "Show how many copies of each service run, or change this for one service. Your change overrides the\n" +
 			"manifest, in later releases too, until you use --reset. A count that you set also turns off\n" +
-			"autoscaling. The command ends when the new number of copies is ready and the others are gone.\n" +
+			"autoscaling; --min and --max change its limits, and turn it on again. The command ends when the new\n" +
+			"number of copies is ready and the others are gone.\n" +
 			"--cpu is in thousandths of a core, --memory in MiB or with a unit.",
 		Example: "  slipway scale\n  slipway scale web=3\n  slipway scale web --count 3 --memory 1GiB\n  slipway scale web --reset",
 		Args:    shell.Between(0, 1),
 	})
 	c.Flags().IntVar(&n, "count", 0, "number of copies")
+	least := c.Flags().Int("min", 0, "fewest copies of a service that is autoscaled")
+	most := c.Flags().Int("max", 0, "most copies of a service that is autoscaled")
 	c.Flags().IntVar(&cpu, "cpu", 0, "thousandths of a core per copy")
 	c.Flags().StringVar(&memory, "memory", "", "memory per copy")
 	c.Flags().BoolVar(&reset, "reset", false, "go back to the values in the manifest")
@@ -36,6 +39,12 @@ func (s CLI) scaleCommand() *cobra.Command {
 		change := client.Scale{Reset: reset}
 		if c.Flags().Changed("count") {
 			change.Count = &n
+		}
+		if c.Flags().Changed("min") {
+			change.Min = least
+		}
+		if c.Flags().Changed("max") {
+			change.Max = most
 		}
 		if c.Flags().Changed("cpu") {
 			milli := api.MilliCPU(cpu)
@@ -61,7 +70,7 @@ func (s CLI) scale(ctx context.Context, service string, change client.Scale, wai
 		}
 		service, change.Count = name, &count
 	}
-	given := change.Count != nil || change.CPU != nil || change.Memory != nil
+	given := change != client.Scale{Reset: change.Reset}
 	rack, app, err := s.Open(ctx)
 	if err != nil {
 		return err
@@ -125,6 +134,8 @@ func (s CLI) printScale(ctx context.Context, rack *client.Client, app api.AppNam
 	for _, v := range shown {
 		override := ""
 		switch {
+		case v.Max > 0 && v.Override != nil && v.Override.Count == nil:
+			override = fmt.Sprintf("by %s, and by load, %d to %d", v.Override.Author, v.Min, v.Max)
 		case v.Override != nil:
 			override = "by " + v.Override.Author
 		case v.Max > 0:

@@ -125,7 +125,14 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.App
 	}
 	for i := range services {
 		if o := services[i].Override; o != nil {
-			if _, err := rack.Scale(ctx, app, services[i].Name, scaleOf(o)); err != nil {
+			change := scaleOf(o)
+			if s := &services[i]; o.Count == nil && s.Max > 0 && (o.Min != nil || o.Max != nil) {
+				change.Min, change.Max = &s.Min, &s.Max
+			}
+			if change == (client.Scale{}) { // limits for autoscaling, which the manifest has turned off since
+				continue
+			}
+			if _, err := rack.Scale(ctx, app, services[i].Name, change); err != nil {
 				return err
 			}
 		}

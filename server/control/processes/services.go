@@ -79,6 +79,9 @@ func (s Processes) Scale(ctx context.Context, r *pb.ScaleRequest) (*pb.Document,
 	key := api.ServiceKey{App: a.Name, Service: spec.Name}
 	req := s.Request(ctx, r.GetRequestId())
 	override, err := newOverride(spec, r)
+	if err == nil && override != nil {
+		err = setLimits(override, spec, steps.Wanted(v, a.Name, spec), r)
+	}
 	if err != nil {
 		return nil, pb.Error(err)
 	}
@@ -117,7 +120,7 @@ func newOverride(spec *api.ServiceSpec, r *pb.ScaleRequest) (*api.ScaleOverride,
 			"%s is a resource of the manifest; change its options there: cpu, mem, storage", spec.Name)
 	}
 	next := api.ScaleOverride{}
-	if r.Count == nil && r.Cpu == nil && r.Memory == nil {
+	if r.Count == nil && r.Cpu == nil && r.Memory == nil && r.Min == nil && r.Max == nil {
 		return nil, api.Errorf(api.CodeInvalid, "service %q: neither count, cpu nor memory is given", spec.Name)
 	}
 	if r.Count != nil {
@@ -201,7 +204,7 @@ func (s Processes) Restart(ctx context.Context, r *pb.ServiceRequest) (*pb.Empty
 // serviceInfo describes a service of a release.
 func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.ServiceSpec) api.ServiceInfo {
 	key := api.ServiceKey{App: app, Service: spec.Name}
-	scale, follows := steps.Wanted(v, app, spec), spec.Scale.Targets != nil || spec.Scale.Idle > 0
+	scale, follows := steps.Wanted(v, app, spec), spec.Scale.Autoscaled()
 	info := api.ServiceInfo{Name: spec.Name, Domains: spec.Domains, Ports: []string{}, Release: r.ID}
 	if service, ok := v.Service(key); ok {
 		info.Override, info.Waiting = service.Override, service.Waiting
@@ -210,7 +213,7 @@ func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.Servi
 		}
 	}
 	if follows {
-		info.Min, info.Max = spec.Scale.Min, spec.Scale.Max
+		info.Min, info.Max, info.Targets = scale.Min, scale.Max, scale.Targets
 	}
 	info.Count, info.CPU, info.Memory = scale.Count, scale.Ask.CPU, scale.Ask.Memory
 	for p := range v.LiveOf(key) {

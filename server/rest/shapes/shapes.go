@@ -208,6 +208,29 @@ type Service struct {
 	Name   string        `json:"name"`
 	Nlb    []string      `json:"nlb"`
 	Ports  []servicePort `json:"ports"`
+	// Min, Max and Autoscale are left out unless the load decides on the count.
+	Min       *int       `json:"min,omitempty"`
+	Max       *int       `json:"max,omitempty"`
+	Autoscale *autoscale `json:"autoscale,omitempty"`
+}
+
+type autoscale struct {
+	Enabled bool `json:"enabled"`
+	CPU     int  `json:"cpu-threshold,omitempty"`   // percent
+	Memory  int  `json:"mem-threshold,omitempty"`   // percent
+	Others  int  `json:"custom-triggers,omitempty"` // number of other targets
+}
+
+// autoscaleOf converts the targets of a service. One that only sleeps has none.
+func autoscaleOf(t *api.ScaleTargets) *autoscale {
+	if t == nil {
+		return &autoscale{Enabled: true}
+	}
+	out := &autoscale{Enabled: true, CPU: t.CPU, Memory: t.Memory, Others: min(t.Requests, 1) + min(t.Latency, 1)}
+	if t.Queries != nil {
+		out.Others += len(*t.Queries)
+	}
+	return out
 }
 
 type servicePort struct {
@@ -221,6 +244,9 @@ func ServiceOf(s api.ServiceInfo, app api.AppName, rack string) Service {
 	out := Service{
 		Count: s.Count, CPU: int(s.CPU), Domain: s.Domain, Memory: int(s.Memory / api.MiB), Name: string(s.Name),
 		Nlb: []string{}, Ports: []servicePort{},
+	}
+	if s.Max > 0 && (s.Override == nil || s.Override.Count == nil) {
+		out.Min, out.Max, out.Autoscale = &s.Min, &s.Max, autoscaleOf(s.Targets)
 	}
 	if s.Domain == "" && len(s.Ports) > 0 {
 		out.Domain = fmt.Sprintf("%s.%s.%s.local", s.Name, app, rack)

@@ -102,7 +102,7 @@ func (h *History) Next(now time.Time, copies, low, high int, figures []Metric) (
 		if reason != "" {
 			reason += "; "
 		}
-		return bound, reason + fmt.Sprintf("the manifest allows %d to %d copies", low, high)
+		return bound, reason + fmt.Sprintf("its limits are %d to %d copies", low, high)
 	}
 	return count, reason
 }

@@ -64,7 +64,7 @@ func TestUnknownTakesNothingAway(t *testing.T) {
 				t.Fatalf("%s: %d copies after %s: %s", name, n, at, why)
 			}
 		}
-		if n, why := h.Next(noon, 5, 1, 3, []Metric{f}); n != 3 || why != "the manifest allows 1 to 3 copies" {
+		if n, why := h.Next(noon, 5, 1, 3, []Metric{f}); n != 3 || why != "its limits are 1 to 3 copies" {
 			t.Errorf("%s: %d copies: %q", name, n, why)
 		}
 	}
