@@ -63,6 +63,7 @@ type Config struct {
 	// DiskTotal is the size of the file system that has Node.Capacity.Disk free now. If it is 0, Node.Capacity.Disk is
 	// the capacity.
 	DiskTotal api.Bytes
+	Disks     Disks // without Fullest, nothing is measured
 	Runtime   runtime.Runtime
 	// Networks, Logs and Observer are described at their interfaces.
 	Networks containers.Networks
@@ -109,8 +110,10 @@ type Agent struct {
 	tables      chan []byte                      // newest route table; capacity 1
 	names       chan map[string][]netip.AddrPort // newest addresses for DNS; capacity 1
 	peers       chan []*pb.Peer                  // newest other nodes; capacity 1
-	routerMoved chan struct{}                    // capacity 1: the router's status changed
+	moved       chan struct{}                    // capacity 1: the router's status or the disk's level changed
 	routerStale chan struct{}                    // capacity 1: the router serves an older table than it was given
+	crowded     chan struct{}                    // capacity 1: the disk is nearly full
+	prune       chan struct{}                    // capacity 1: the disk has got fuller, so that unused images go sooner
 	sets        chan api.AssignmentSet
 	built       chan newImage        // some new images that processes may need soon
 	unused      map[string]time.Time // when each image was first seen unused; only reconcile uses it
@@ -126,9 +129,11 @@ type Agent struct {
 	assigned       map[api.ProcessID]api.Assignment
 	states         map[api.ProcessID]api.ProcessStatus // last reported
 	router         *api.RouterStatus
-	toldVersion    uint64 // version of the last table from the servers
-	appliedVersion uint64 // version of the last table given to the router
-	appliedEmpty   bool   // that table has no routes
+	disk           *api.Disk
+	oversized      []api.OversizedVolume // nil until the volumes were measured
+	toldVersion    uint64                // version of the last table from the servers
+	appliedVersion uint64                // version of the last table given to the router
+	appliedEmpty   bool                  // that table has no routes
 }
 
 // New creates an agent and opens its store.
@@ -157,10 +162,11 @@ func New(cfg Config) (*Agent, error) {
 			DeviceNodes: func(instance string) []string { return fingerprint.DeviceNodes("/", instance) },
 		}),
 		reports: newReports(), tables: make(chan []byte, 1), names: make(chan map[string][]netip.AddrPort, 1),
-		peers: make(chan []*pb.Peer, 1), routerMoved: make(chan struct{}, 1), routerStale: make(chan struct{}, 1),
+		peers: make(chan []*pb.Peer, 1), moved: make(chan struct{}, 1), routerStale: make(chan struct{}, 1),
 		sets: make(chan api.AssignmentSet, 1), built: make(chan newImage, 8), certified: map[api.AppName]certified{},
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
+		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1),
 	}
 	a.meter = meter.New(cfg.Runtime, a.running)
 	if cfg.Metrics != nil {
@@ -189,6 +195,14 @@ func (a *Agent) Run(ctx context.Context) error {
 		return err
 	}
 	var wg sync.WaitGroup
+	if a.cfg.Disks.Fullest != nil {
+		a.measureDisk() // for the first heartbeat
+		wg.Go(func() { a.watchDisk(ctx) })
+		wg.Go(func() { a.watchVolumes(ctx) })
+	}
+	if a.cfg.Disks.Layer != nil {
+		wg.Go(func() { a.stopWriters(ctx) })
+	}
 	w := &worker{agent: a, conn: a.cfg.Server, reports: a.reports}
 	wg.Go(func() { w.run(ctx) })
 	wg.Go(func() { a.follow(ctx, events) })
@@ -390,6 +404,8 @@ func (a *Agent) reconcile(ctx context.Context) {
 			a.apply(ctx, set)
 		case n := <-a.built:
 			a.pullAhead(ctx, n)
+		case <-a.prune:
+			a.collectImages(ctx)
 		case <-collect.C:
 			a.collectImages(ctx)
 			if a.cfg.Collect != nil {

@@ -44,7 +44,18 @@ func (a *Agent) pullAhead(ctx context.Context, n newImage) {
 // it again. The rack's registry keeps it longer.
 const unusedMax = 3 * time.Hour
 
-// collectImages removes the images that no process of the node has used for unusedMax. The time counts from when this
+// unusedFor returns how long an unused image stays on a disk, which may be nil.
+func unusedFor(d *api.Disk) time.Duration {
+	switch {
+	case d == nil || !d.Level.AtLeast(api.DiskFilling):
+		return unusedMax
+	case d.Level == api.DiskFilling:
+		return collectEvery
+	}
+	return 0
+}
+
+// collectImages removes the images that no process of the node has used for unusedFor. The time counts from when this
 // agent first saw them unused, so a restart begins it anew. It runs in the goroutine that starts new processes, so
 // none can begin to use an image meanwhile.
 func (a *Agent) collectImages(ctx context.Context) {
@@ -65,15 +76,16 @@ func (a *Agent) collectImages(ctx context.Context) {
 		a.log.Warn("images not collected", "err", err)
 		return
 	}
-	unused := map[string]time.Time{}
+	unused, limit := map[string]time.Time{}, unusedFor(a.lastDisk())
 	for _, image := range images {
 		since, known := a.unused[image.Ref]
+		if !known {
+			since = a.now()
+		}
 		switch {
 		case used[image.Ref]:
 			continue
-		case !known:
-			since = a.now()
-		case a.now().Sub(since) >= unusedMax:
+		case a.now().Sub(since) >= limit:
 			if err := a.cfg.Runtime.RemoveImage(ctx, image.Ref); err != nil {
 				a.log.Warn("image not removed", "image", image.Ref, "err", err)
 				break

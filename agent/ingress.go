@@ -35,7 +35,12 @@ const (
 func (a *Agent) heartbeat() api.Heartbeat {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return api.Heartbeat{Node: a.id, Router: a.router, At: a.now()}
+	beat := api.Heartbeat{Node: a.id, Router: a.router, At: a.now()}
+	if a.disk != nil {
+		beat.Disk, beat.VolumesPending = new(*a.disk), a.oversized == nil
+		beat.Disk.Oversized = a.oversized
+	}
+	return beat
 }
 
 // publish gives the newest table to the router. It begins with the stored one, so that a router that lost its table
@@ -147,7 +152,7 @@ func (a *Agent) setRouterStatus(s api.RouterStatus) {
 	a.router = &s
 	lost := s.Version < a.appliedVersion
 	a.mu.Unlock()
-	keepNewest(a.routerMoved, struct{}{})
+	keepNewest(a.moved, struct{}{})
 	if lost {
 		keepNewest(a.routerStale, struct{}{})
 	}

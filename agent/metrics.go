@@ -72,7 +72,7 @@ func (a *Agent) register(reg prometheus.Registerer) error {
 	})
 	memory.Set(float64(room.Memory))
 	for _, c := range []prometheus.Collector{cpus, memory, m.actions, m.failures, m.probes, m.sessions, m.attached,
-		processCounts{a}, logBytes, a.meter} {
+		processCounts{a}, logBytes, a.meter, meter.DiskMetrics(a.lastDisk)} {
 		if err := reg.Register(c); err != nil {
 			return err
 		}

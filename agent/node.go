@@ -18,6 +18,7 @@ import (
 	"slipway/agent/drains"
 	"slipway/agent/fingerprint"
 	"slipway/agent/logs"
+	"slipway/agent/meter"
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/pb"
@@ -41,6 +42,7 @@ type Options struct {
 	// Servers receives the addresses of the servers whenever they change; may be nil.
 	Servers func(*pb.Servers)
 	Runtime runtime.Runtime
+	Layers  Layers       // may be nil
 	Build   build.Config // Root, Registry and Cgroup; the rest has defaults
 	Ingress Ingress
 	// NamesFile is the file of a dns.Secondary, which answers DNS queries while no agent runs; "" for none.
@@ -57,6 +59,28 @@ type Options struct {
 	// Record are the programs of the node whose metrics are kept.
 	Record []history.Job
 	Log    *slog.Logger
+}
+
+// Layers says where a container engine keeps the files of images and containers, and how many they are.
+type Layers interface {
+	// LayersDir returns their directory; "" if it is not known.
+	LayersDir(ctx context.Context) (string, error)
+	// LayerUsage returns what a container has written to its own file system.
+	LayerUsage(ctx context.Context, id api.ProcessID) (size api.Bytes, inodes int64, err error)
+}
+
+// disks returns how to measure the disks of a node. Its volumes, its builds and its engine may each have their own.
+func (o *Options) disks(ctx context.Context) (d Disks) {
+	dirs := []string{o.Dir, filepath.Join(o.Dir, "volumes"), filepath.Join(o.Dir, "logs"), o.Build.Root}
+	if o.Layers != nil {
+		dir, err := o.Layers.LayersDir(ctx)
+		if err != nil {
+			o.Log.Warn("the disk of images is not measured", "err", err)
+		}
+		dirs, d.Layer, d.LayersDir = append(dirs, dir), o.Layers.LayerUsage, dir
+	}
+	d.Fullest = func(before api.DiskLevel) (*api.Disk, error) { return meter.Fullest(dirs, before) }
+	return d
 }
 
 // Node is an agent with everything around it: network, DNS, logs and builds.
@@ -125,7 +149,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	builds := &imageBuilder{builder: n.builder, agents: pb.NewAgentsClient(o.Server), logs: n.logs}
 	n.agent, err = New(Config{
 		Dir: o.Dir, Server: o.Server, Node: machine, Ending: o.Ending, DiskTotal: total, Runtime: o.Runtime,
-		Networks: processNetworks{n.network}, Logs: n.logs,
+		Networks: processNetworks{n.network}, Logs: n.logs, Disks: o.disks(ctx),
 		Observer: w, Builder: builds,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
 			history: n.history, observer: w},

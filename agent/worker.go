@@ -134,7 +134,7 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-w.reports.wake:
-		case <-w.agent.routerMoved:
+		case <-w.agent.moved:
 			if err := w.beat(stream); err != nil {
 				return err
 			}

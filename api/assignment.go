@@ -72,6 +72,10 @@ type Heartbeat struct {
 	At   time.Time `json:"at"`
 	// Loads is what each process uses; most heartbeats leave it out.
 	Loads *Loads `json:"loads,omitempty"`
+	// Disk is the newest measurement; nil if there is none. VolumesPending means that the agent has just started, and
+	// does not know Disk.Oversized yet.
+	Disk           *Disk `json:"disk,omitempty"`
+	VolumesPending bool  `json:"volumes_pending,omitempty"`
 }
 
 // Loads is the usage of each process.

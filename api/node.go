@@ -38,6 +38,9 @@ type Node struct {
 	BootID string `json:"boot_id"`
 	// Ending says why the machine ends soon, if its cloud has announced that. The node then drains.
 	Ending string `json:"ending,omitempty" since:"9"`
+	// ProofHash is the SHA-256 of a secret in the node's data directory, in hex. With the secret and a join token, the
+	// machine can join again as this node.
+	ProofHash string `json:"proof_hash,omitempty" since:"12"`
 
 	Pool   PoolName          `json:"pool"`
 	Labels map[string]string `json:"labels,omitempty"`
@@ -59,6 +62,23 @@ type Node struct {
 	RoutesAcked    uint64      `json:"routes_acked,omitempty"`
 	RoutesDraining []ProcessID `json:"routes_draining,omitempty"`
 	Router         bool        `json:"router,omitempty"`
+	// Disk is what the agent last reported, to 1 % of the disk; nil if it is not known.
+	Disk *Disk `json:"disk,omitempty" since:"12"`
+	// Twins are the machines that were refused because they claimed to be this node while it ran, oldest first.
+	Twins []Twin `json:"twins,omitempty" since:"12"`
+}
+
+// Twin is a second machine with the identity of a node, such as one that started from a copy of its disk.
+type Twin struct {
+	Name   string    `json:"name"`
+	Addr   string    `json:"addr"`
+	BootID string    `json:"boot_id"`
+	At     time.Time `json:"at,omitzero"` // when it was refused
+}
+
+// HasTwin reports whether a machine was refused as a twin of the node since it last started.
+func (n *Node) HasTwin(bootID, addr string) bool {
+	return slices.ContainsFunc(n.Twins, func(t Twin) bool { return t.BootID == bootID && t.Addr == addr })
 }
 
 // Platform returns the platform of images for the node, such as "linux/amd64"; "" if the node did not report it.

@@ -44,6 +44,7 @@ type nodeRow struct {
 	class       int32
 	tie         uint32
 	status      status
+	diskFull    bool // or nearly
 }
 
 // status says whether a node accepts processes.
@@ -116,6 +117,7 @@ func (c *Cluster) load(s State, n *api.Node) {
 	if c.nodes[i] != n {
 		m := &c.table[i]
 		c.nodes[i], m.class, m.avail, m.status = n, c.classOf(n), n.Available(), statusOf(n)
+		m.diskFull = n.DiskAtLeast(api.DiskNearlyFull)
 	}
 	used := s.Used(n.ID)
 	c.table[i].free, c.held[i] = c.table[i].avail.Sub(used.Amount), used.Grant

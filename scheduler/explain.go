@@ -95,12 +95,12 @@ func (s *search) whyNotVolumeNode() *reasons {
 	}
 	r.prefix = fmt.Sprintf("its volume is on node %s: ", s.q.volumeNode)
 	switch why := s.sh.nodeResults[i].why; {
-	case why >= 0:
-		r.refuse(s.sh.causes[why], s.c.table[i].free)
-	case why == candidate:
+	case s.sh.suitsButForDisk(i):
 		if no := s.serviceRefusal(i); no != (refusal{}) {
 			r.nodes[no]++
 		}
+	case why >= 0:
+		r.refuse(s.sh.causes[why], s.c.table[i].free)
 	}
 	return r
 }

@@ -97,7 +97,7 @@ func (sh *shape) check(c *Cluster, i int32, k classResult) int32 {
 			return sh.cause(r)
 		}
 	}
-	return candidate
+	return sh.checkDisk(c, i)
 }
 
 // short returns the resource that is insufficient, "" for none.

@@ -109,7 +109,7 @@ func (s *search) refusal(i int32) refusal {
 	switch why := s.sh.nodeResults[i].why; {
 	case s.q.volumeNode != "" && s.q.volumeNode != s.c.ids[i]:
 		return refusal{volumeElsewhere, string(s.q.volumeNode)}
-	case why >= 0:
+	case why >= 0 && (s.sh.causes[why] != diskFull || s.minds(i)):
 		return s.sh.causes[why]
 	}
 	return s.serviceRefusal(i)
@@ -229,7 +229,8 @@ func (s *search) shortcomings(i int32) []api.Shortcoming {
 	for _, state := range []struct {
 		holds bool
 		word  string
-	}{{n.Status != api.NodeReady, "down"}, {n.Draining, "draining"}, {n.Cordoned, "cordoned"}} {
+	}{{n.Status != api.NodeReady, "down"}, {n.Draining, "draining"}, {n.Cordoned, "cordoned"},
+		{s.minds(i), diskFull.what}} {
 		if state.holds {
 			add(refusal{badStatus, state.word})
 		}

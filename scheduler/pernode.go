@@ -36,7 +36,7 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		if has[n.ID] {
 			continue
 		}
-		if no := sh.nodeResults[i].why; no >= 0 {
+		if no := sh.nodeResults[i].why; no >= 0 && !sh.suitsButForDisk(i) {
 			why.refuse(sh.causes[no], c.table[i].free)
 			continue
 		}

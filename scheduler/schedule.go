@@ -176,6 +176,9 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		}
 		i, grant, ok := nodes.next(slot)
 		if !ok {
+			i, grant, ok = nodes.nextInPlace(h.last, slot)
+		}
+		if !ok {
 			why := nodes.why()
 			if missing = r.makeRoom(nodes, missing, waiting); missing > 0 {
 				waiting.merge(why, missing)

@@ -323,7 +323,7 @@ func (s *search) reconsider(i int32) {
 // nextOnVolumeNode returns the node that has the data.
 func (s *search) nextOnVolumeNode(salt int) (int32, *api.Grant, bool) {
 	i, ok := s.c.index[s.q.volumeNode]
-	if !ok || s.sh.nodeResults[i].why != candidate || s.hosts && s.c.marks[i].own > 0 || s.isBarred(i) {
+	if !ok || !s.sh.suitsButForDisk(i) || s.hosts && s.c.marks[i].own > 0 || s.isBarred(i) {
 		return 0, nil, false
 	}
 	s.mark(i)

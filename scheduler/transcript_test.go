@@ -16,7 +16,7 @@ import (
 
 // TestTranscripts plays the stories in testdata. Their commands:
 //
-//	node <id> [cpu= mem= disk= gpu= pool= down cordoned draining label.x= attr.x=]
+//	node <id> [cpu= mem= disk= gpu= pool= down cordoned draining full label.x= attr.x=]
 //	spec <release> <service> [cpu= mem= disk= gpu= agent singleton volume stateful overlap priority= pool=
 //	     platforms= constraint= affinity= spread=]          (constraint=(attribute,operator,value))
 //	want <service> [<release>=<count> …]
@@ -90,7 +90,7 @@ func (r *rack) playNode(t *testing.T, id string, opts map[string][]string) {
 	} else {
 		n = r.AddNode(id, api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: 100 * api.GiB})
 	}
-	n.Status, n.Cordoned, n.Draining = api.NodeReady, false, false
+	n.Status, n.Cordoned, n.Draining, n.Disk = api.NodeReady, false, false, nil
 	for k, v := range opts {
 		switch k {
 		case id:
@@ -112,6 +112,8 @@ func (r *rack) playNode(t *testing.T, id string, opts map[string][]string) {
 			n.Status = api.NodeDown
 		case "cordoned":
 			n.Cordoned = true
+		case "full":
+			n.Disk = &api.Disk{Level: api.DiskNearlyFull}
 		case "draining":
 			n.Draining = true
 		default:

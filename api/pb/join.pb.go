@@ -31,6 +31,7 @@ type JoinRequest struct {
 	Request       []byte                 `protobuf:"bytes,4,opt,name=request,proto3" json:"request,omitempty"` // certificate request (PKCS #10, DER); only its key is used
 	Host          []string               `protobuf:"bytes,5,rep,name=host,proto3" json:"host,omitempty"`       // names and addresses that the machine is reached by
 	Server        []byte                 `protobuf:"bytes,6,opt,name=server,proto3" json:"server,omitempty"`   // api.Server, of servers only: where the others reach it
+	Proof         string                 `protobuf:"bytes,7,opt,name=proof,proto3" json:"proof,omitempty"`     // of a node that joins again under its ID: the secret in its data directory
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -105,6 +106,13 @@ func (x *JoinRequest) GetServer() []byte {
 		return x.Server
 	}
 	return nil
+}
+
+func (x *JoinRequest) GetProof() string {
+	if x != nil {
+		return x.Proof
+	}
+	return ""
 }
 
 type JoinReply struct {
@@ -474,14 +482,15 @@ const file_join_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
 	"join.proto\x12\n" +
-	"slipway.v1\x1a\vagent.proto\x1a\rcontrol.proto\"\x8d\x01\n" +
+	"slipway.v1\x1a\vagent.proto\x1a\rcontrol.proto\"\xa3\x01\n" +
 	"\vJoinRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x18\n" +
 	"\arequest\x18\x04 \x01(\fR\arequest\x12\x12\n" +
 	"\x04host\x18\x05 \x03(\tR\x04host\x12\x16\n" +
-	"\x06server\x18\x06 \x01(\fR\x06server\"\xd8\x01\n" +
+	"\x06server\x18\x06 \x01(\fR\x06server\x12\x14\n" +
+	"\x05proof\x18\a \x01(\tR\x05proof\"\xd8\x01\n" +
 	"\tJoinReply\x129\n" +
 	"\vcertificate\x18\x01 \x01(\v2\x17.slipway.v1.CertificateR\vcertificate\x12\x12\n" +
 	"\x04rack\x18\x02 \x01(\tR\x04rack\x12\x1d\n" +

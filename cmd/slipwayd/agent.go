@@ -161,7 +161,7 @@ func runNode(
 		Cluster: m.identity.Name().Cluster, ID: api.NodeID(m.identity.Name().ID), Version: version,
 		Server: m.conn, Servers: m.setServers, Runtime: engine, Ingress: proxy, NamesFile: p.namesFile(),
 		Privileged: f.privileged, Devices: f.devices, Attributes: cloud.attributes, Ending: cloud.ending,
-		Metrics: registry, Log: log,
+		Layers: engine, Metrics: registry, Log: log,
 		Record: []history.Job{
 			{Name: "slipway-agent", Gather: history.Own(registry)},
 			{Name: "slipway-router", Gather: history.Text(proxy.Metrics)},

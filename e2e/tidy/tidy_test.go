@@ -174,7 +174,7 @@ var may = []struct {
 	{"server/rest", []string{"api", "api/client", "manifest", "server/rest/*"}},
 	{"server/counts", []string{"api", "raftstore", "server/steps/backups"}},
 	{"server/console", []string{"api", "api/client", "api/plain"}},
-	{"server/dispatch", []string{"api", "api/managed", "api/pb", "manifest/links", "raftstore", "raftstore/managed", "raftstore/processes", "raftstore/state"}},
+	{"server/dispatch", []string{"api", "api/managed", "api/pb", "manifest/links", "raftstore", "raftstore/managed", "raftstore/nodes", "raftstore/processes", "raftstore/state"}},
 	{"server/auth", []string{"api", "api/machine", "api/pb", "durable", "raftstore", "raftstore/passes", "raftstore/state"}},
 	{"server/link", []string{"api", "api/machine", "raftstore", "raftstore/failover"}},
 	{"server/gossip", []string{"api"}},

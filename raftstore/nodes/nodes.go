@@ -115,6 +115,7 @@ func Registered(n api.Node, old *api.Node, subnet string, at time.Time) api.Node
 		n.Pool, n.Labels = old.Pool, old.Labels
 		n.Cordoned, n.Draining = old.Cordoned, old.Draining
 		n.RoutesAcked, n.RoutesDraining = old.RoutesAcked, old.RoutesDraining
+		n.Disk, n.Twins = old.Disk, old.Twins
 		if old.Status == n.Status {
 			n.Since = old.Since
 		}

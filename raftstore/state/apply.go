@@ -221,6 +221,10 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.setNodeStatus(cmd)
 	case AckRoutes:
 		return c.ackRoutes(cmd)
+	case ReportDisk:
+		return c.reportDisk(cmd)
+	case RefuseTwin:
+		return c.refuseTwin(cmd)
 	case PutToken:
 		return access.PutToken(&c.Change, cmd.Token)
 	case DeleteToken:

@@ -157,6 +157,29 @@ func (c *change) ackRoutes(cmd AckRoutes) *api.Error {
 	return nil
 }
 
+func (c *change) reportDisk(cmd ReportDisk) *api.Error {
+	n, err := c.node(cmd.Node)
+	if err != nil {
+		return err
+	}
+	for _, e := range cmd.Apply(&n, c.At) {
+		c.Event(e.Type, e.App, e.Object, e.Message)
+	}
+	c.SaveNode(n)
+	return nil
+}
+
+func (c *change) refuseTwin(cmd RefuseTwin) *api.Error {
+	n, err := c.node(cmd.Node)
+	if err != nil || !cmd.Apply(&n, c.At) {
+		return err
+	}
+	c.SaveNode(n)
+	c.Event("node.twin_refused", "", string(n.ID),
+		n.Name+": the machine "+cmd.Twin.Name+" at "+cmd.Twin.Addr+" has a copy of its data directory")
+	return nil
+}
+
 // putPoolCommand stores the settings of a pool.
 func (c *change) putPoolCommand(cmd PutPool) *api.Error {
 	p := cmd.Pool

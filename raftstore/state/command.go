@@ -115,6 +115,10 @@ type (
 		Version  uint64
 		Draining []api.ProcessID
 	}
+	// ReportDisk stores how full the disk of a node is.
+	ReportDisk = nodes.ReportDisk
+	// RefuseTwin records that a second machine has claimed to be a node.
+	RefuseTwin = nodes.RefuseTwin
 )
 
 // Commands from the leader's steps.

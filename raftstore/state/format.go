@@ -56,6 +56,9 @@ func Later() map[uint32][]Command {
 		FormatManaged: {managed.SetAccount{}, managed.RemoveAccount{}, managed.MoveResource{}, managed.NoteResource{}},
 		FormatCopies:  {ExpireApp{}},
 		FormatNotes:   {NoteEnd{}, NoteSession{}, managed.PutValues{}, managed.SetTargets{}, managed.NoteTargets{}},
+		FormatVolumes: {
+			ReportDisk{}, RefuseTwin{},
+		},
 	}
 	maps.Copy(later, upcoming())
 	return later

@@ -32,7 +32,7 @@ var commands = func() map[string]reflect.Type {
 		PutOrder{}, PutDNSProvider{}, RemoveDNSProvider{}, PutTicketKeys{}, UseCertificate{},
 		PutDrain{}, RemoveDrain{},
 		PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
-		SetGrowth{}, MoveMachine{}, NoteProblem{},
+		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{},
 		passes.OpenPass{}, passes.EndPass{},
 		managed.SetAccount{}, managed.RemoveAccount{}, managed.MoveResource{}, managed.NoteResource{}, managed.PutValues{},
 	} {

@@ -20,12 +20,14 @@ var (
 	provedDesc = prometheus.NewDesc("slipway_backup_proved_timestamp_seconds",
 		"Start time of the newest proved backup of a database. Before the first backup, the creation time of the database.",
 		[]string{"app", "resource"}, nil)
+	disksDesc = prometheus.NewDesc("slipway_node_disks", "Ready nodes that have reported their disk, by its level.",
+		[]string{"level"}, nil)
 	waitingDesc = prometheus.NewDesc("slipway_services_waiting", "Services with copies that fit on no node.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (Collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{processesDesc, nodesDesc, appsDesc, waitingDesc, provedDesc} {
+	for _, d := range []*prometheus.Desc{processesDesc, nodesDesc, appsDesc, waitingDesc, provedDesc, disksDesc} {
 		ch <- d
 	}
 }
@@ -44,8 +46,14 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(processesDesc, states[s], s.String())
 	}
 	nodes := map[api.NodeStatus]int{api.NodeReady: 0, api.NodeDown: 0}
+	disks := map[api.DiskLevel]int{api.DiskFine: 0, api.DiskFilling: 0, api.DiskNearlyFull: 0, api.DiskFull: 0}
 	for n := range v.Nodes() {
-		nodes[n.Status]++
+		if nodes[n.Status]++; n.Disk != nil && n.Status == api.NodeReady {
+			disks[n.Disk.Level]++
+		}
+	}
+	for level, n := range disks {
+		gauge(disksDesc, n, string(level))
 	}
 	for status, n := range nodes {
 		gauge(nodesDesc, n, string(status))

@@ -317,11 +317,14 @@ func (s *Server) detach(c *session) {
 	s.doubt()
 }
 
-// heartbeat proposes what changed in the node's router. Most heartbeats change nothing.
+// heartbeat proposes what changed in the node's disk and router. Most heartbeats change nothing.
 func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 	beat, err := pb.Unmarshal[api.Heartbeat](doc)
 	if err == nil && beat.Loads != nil {
 		s.recordLoads(c.node, *beat.Loads)
+	}
+	if err == nil {
+		err = s.recordDisk(ctx, c.node, beat)
 	}
 	if err != nil || beat.Router == nil {
 		return err

@@ -19,8 +19,8 @@ func (s CLI) nodesCommand() *cobra.Command {
 	list := func(ctx context.Context, _ []string) error { return s.listNodes(ctx) }
 	c := s.NewCommand(shell.Command{
 		Use: "nodes", Aliases: []string{"instances"}, Short: "List, drain and remove nodes", Run: list,
-		Long: "List the machines that run processes, and the CPU and memory that processes can use. You can name a\n" +
-			"node by its ID, or by its name if no other node has the same.",
+		Long: "List the machines that run processes, the CPU and memory that processes can use, and how full their\n" +
+			"disks are. You can name a node by its ID, or by its name if no other node has the same.",
 		Example: "  slipway nodes\n  slipway nodes info n3\n  slipway nodes drain n3 --reason \"new disk\"",
 	})
 	c.AddCommand(
@@ -119,23 +119,56 @@ func (s CLI) listNodes(ctx context.Context) error {
 			free := n.Available()
 			rows = append(rows, []string{
 				string(n.ID), n.Name, nodeStatus(n), string(n.Pool), free.CPU.String(), free.Memory.String(),
-				s.Ago(n.Since), n.Version,
+				s.Ago(n.Since), n.Version, diskPercent(n),
 			})
 		}
-		return s.Table([]string{"ID", "NAME", "STATUS", "POOL", "CPU", "MEMORY", "SINCE", "VERSION"}, rows)
+		return s.Table([]string{"ID", "NAME", "STATUS", "POOL", "CPU", "MEMORY", "SINCE", "VERSION", "DISK"}, rows)
 	})
 }
 
 func nodeStatus(n api.Node) string {
+	status := string(n.Status)
 	switch {
 	case n.Problem != "":
-		return string(n.Status) + ", its agent does not start"
+		status += ", its agent does not start"
 	case n.Draining:
-		return string(n.Status) + ", draining"
+		status += ", draining"
 	case n.Cordoned:
-		return string(n.Status) + ", cordoned"
+		status += ", cordoned"
 	}
-	return string(n.Status)
+	if n.DiskAtLeast(api.DiskNearlyFull) {
+		status += ", disk " + string(n.Disk.Level)
+	}
+	return status
+}
+
+// diskPercent returns how much of the disk of a node is used; "" if that is not known.
+func diskPercent(n api.Node) string {
+	if n.Disk == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d%%", n.Disk.Percent())
+}
+
+// diskUse describes the disk of a node, with a line for each volume that takes more than it reserves.
+func diskUse(n api.Node) string {
+	if n.Disk == nil {
+		return ""
+	}
+	text := fmt.Sprintf("%s (%s)", n.Disk, n.Disk.Path)
+	for _, v := range n.Disk.Oversized {
+		text += fmt.Sprintf("\n%s of %s takes %s, and reserves %s", v.Service, v.App, v.Size, v.Reserved)
+	}
+	return text
+}
+
+// twins describes the machines that were refused because they claimed to be a node.
+func (s CLI) twins(n api.Node) string {
+	var lines []string
+	for _, t := range n.Twins {
+		lines = append(lines, fmt.Sprintf("%s at %s, refused %s", t.Name, t.Addr, s.Ago(t.At)))
+	}
+	return strings.Join(lines, "\n")
 }
 
 func (s CLI) nodeInfo(ctx context.Context, node string) error {
@@ -154,7 +187,7 @@ func (s CLI) nodeInfo(ctx context.Context, node string) error {
 			"Labels", strings.Join(pairs(n.Labels), " "), "Address", n.Addr, "Version", n.Version,
 			"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, total.CPU),
 			"Memory", fmt.Sprintf("%s of %s reserved", info.Used.Memory, total.Memory),
-			"Disk", fmt.Sprintf("%s of %s reserved", info.Used.Disk, total.Disk),
+			"Disk", fmt.Sprintf("%s of %s reserved", info.Used.Disk, total.Disk), "Space", diskUse(n), "Twins", s.twins(n),
 			"Devices", strings.Join(devices(n.Devices), ", "), "Attributes", strings.Join(pairs(n.Attributes), "\n"))
 		if err != nil || len(info.Processes) == 0 {
 			return err

@@ -76,8 +76,14 @@ func (v *View) Registered(n api.Node) bool {
 	}
 	now := nodes.Registered(n, old, old.Subnet, old.Since)
 	now.Changed = old.Changed
+	if v.Format() < formatProofs {
+		now.ProofHash = old.ProofHash // the log would leave it out
+	}
 	return reflect.DeepEqual(now, *old)
 }
+
+// formatProofs is the first format in which nodes have a ProofHash.
+const formatProofs = 12
 
 // removalsMax is how many removed machines are remembered. The oldest are forgotten first.
 const removalsMax = 1000

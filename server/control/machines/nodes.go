@@ -20,9 +20,21 @@ func (s Machines) ListNodes(ctx context.Context, _ *pb.ListNodesRequest) (*pb.Do
 	}
 	nodes := []*api.Node{}
 	for n := range v.Nodes() {
-		nodes = append(nodes, n)
+		nodes = append(nodes, s.shown(ctx, n))
 	}
 	return core.Docs(nodes, nil)
+}
+
+// shown returns a node as the caller may see it: without its proof, and the volumes of other apps.
+func (s Machines) shown(ctx context.Context, stored *api.Node) *api.Node {
+	n := *stored
+	if n.ProofHash = ""; n.Disk != nil {
+		n.Disk = new(*n.Disk)
+		n.Disk.Oversized = slices.DeleteFunc(slices.Clone(n.Disk.Oversized), func(v api.OversizedVolume) bool {
+			return !s.Cfg.Callers.Visible(ctx, v.App)
+		})
+	}
+	return &n
 }
 
 // GetNode describes a node, with those of its processes that belong to apps that the caller may see.
@@ -31,7 +43,7 @@ func (s Machines) GetNode(ctx context.Context, r *pb.NodeRequest) (*pb.Document,
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	info := api.NodeInfo{Node: *n, Used: v.Used(n.ID).Amount, Processes: []api.ProcessInfo{}}
+	info := api.NodeInfo{Node: *s.shown(ctx, n), Used: v.Used(n.ID).Amount, Processes: []api.ProcessInfo{}}
 	commands := processes.Of(s.Server).Commands(ctx, v)
 	for p := range v.ProcessesOn(n.ID) {
 		if s.Cfg.Callers.Visible(ctx, p.App) {
@@ -68,7 +80,10 @@ func (s Machines) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*pb.
 		return nil, pb.Error(err)
 	}
 	_, n, err = s.readNode(ctx, string(n.ID))
-	return core.Doc(n, err)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return core.Doc(s.shown(ctx, n), nil)
 }
 
 // RemoveNode removes a node that is down or runs nothing from the rack.

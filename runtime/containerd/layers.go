@@ -1,0 +1,30 @@
+package containerd
+
+import (
+	"context"
+	"fmt"
+
+	"slipway/api"
+)
+
+// LayersDir returns the directory in which the daemon keeps the files of images and containers; "" if it does not say.
+func (e *Engine) LayersDir(ctx context.Context) (string, error) {
+	found, err := e.client.IntrospectionService().Plugins(ctx, "type==io.containerd.snapshotter.v1,id=="+snapshotter)
+	if err != nil {
+		return "", fmt.Errorf("directory of containerd: %w", classify(err))
+	}
+	for _, p := range found.GetPlugins() {
+		return p.GetExports()["root"], nil
+	}
+	return "", nil
+}
+
+// LayerUsage returns the disk space and the inodes of what a container has written to its own file system. The daemon
+// reads all its directories for that.
+func (e *Engine) LayerUsage(ctx context.Context, id api.ProcessID) (size api.Bytes, inodes int64, err error) {
+	u, err := e.client.SnapshotService(snapshotter).Usage(ctx, string(id))
+	if err != nil {
+		return 0, 0, fmt.Errorf("size of container %s: %w", id, classify(err))
+	}
+	return api.Bytes(u.Size), u.Inodes, nil
+}

@@ -1,0 +1,43 @@
+package scheduler
+
+import "slipway/api"
+
+// A node whose disk is nearly full gets no new processes. The exceptions are those that have no other place: copies
+// and one-offs whose volume is there, copies of services that run on every node, and the successor of a copy that ran
+// there, if no other node takes it. Without the last one, a reboot would end all apps of a rack of one machine.
+
+// diskFull is the refusal of such a node. It is the last one that is checked, so the node suits in all other ways.
+var diskFull = refusal{badStatus, "short of free disk space"}
+
+// checkDisk returns why the disk of a node has no room for a copy, or candidate.
+func (sh *shape) checkDisk(c *Cluster, i int32) int32 {
+	if c.table[i].diskFull {
+		return sh.cause(diskFull)
+	}
+	return candidate
+}
+
+// suitsButForDisk reports whether a node can take a copy that has no other place.
+func (sh *shape) suitsButForDisk(i int32) bool {
+	why := sh.nodeResults[i].why
+	return why == candidate || why >= 0 && sh.causes[why] == diskFull
+}
+
+// minds reports whether the disk of a node is too full for the copies of a request.
+func (s *search) minds(i int32) bool {
+	return s.c.table[i].diskFull && s.q.volumeNode != s.c.ids[i] && !s.q.spec.Agent
+}
+
+// nextInPlace returns the node on which the last copy of a slot ran, if only its disk speaks against it. The image is
+// there already. It is for a search that has found no other node.
+func (s *search) nextInPlace(last *api.Process, salt int) (int32, *api.Grant, bool) {
+	if last == nil || last.Observed.Started.IsZero() || s.q.volumeNode != "" {
+		return 0, nil, false
+	}
+	i, ok := s.c.index[last.Node]
+	if !ok || !s.c.table[i].diskFull || !s.sh.suitsButForDisk(i) || s.serviceRefusal(i) != (refusal{}) {
+		return 0, nil, false
+	}
+	s.mark(i)
+	return i, s.place(i, salt), true
+}
