@@ -20,6 +20,9 @@ type Options struct {
 	// AllowPrivileged accepts services that can take over their node: privileged ones, and those with dangerous
 	// capabilities or without a seccomp profile. Otherwise they are problems.
 	AllowPrivileged bool
+	// CheckHostPaths reads volumes that mount a directory of the node as a rack does: they are problems unless
+	// AllowPrivileged is set.
+	CheckHostPaths bool
 	// Passwords are the passwords of the resources that the rack runs.
 	Passwords map[api.ResourceName]string
 	// Outside reports whether the rack does not run a resource. If it is nil, the rack runs all of them.
@@ -55,7 +58,9 @@ func Load(text string, o Options) (*Manifest, error) {
 		Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged, Steady: o.Steady, Awake: o.Awake,
 		Inward: o.Inward,
 	}
-	l.mounts = &mounts.Loader{Report: l.Report, Plain: o.Plain}
+	l.mounts = &mounts.Loader{
+		Report: l.Report, Plain: o.Plain, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged,
+	}
 	l.read(m, root)
 	l.validate(m)
 

@@ -143,10 +143,11 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 		Limits: runtime.Limits{CPU: a.Spec.Scale.CPULimit, CPUShares: a.Ask.CPU,
 			Memory: cmp.Or(a.Spec.Scale.MemoryLimit, a.Ask.Memory)},
 	}
-	if a.Spec.Privileged || len(a.Spec.Security.CapabilitiesAdd) > 0 {
+	if asked := a.Spec.Privileges(); len(asked) > 0 {
 		if !c.Privileged {
 			return s, api.Errorf(api.CodeDenied,
-				"service %s asks for privileges that this node does not give; start the agent with --allow-privileged or remove privileged and capabilities.add from the manifest", a.Service)
+				"service %s asks for privileges that this node does not give; start the agent with --allow-privileged "+
+					"or remove %s from the manifest", a.Service, strings.Join(asked, " and "))
 		}
 		s.Privileged, s.CapAdd = a.Spec.Privileged, a.Spec.Security.CapabilitiesAdd
 	}
@@ -221,7 +222,8 @@ func environ(env map[string]string) []string {
 	return out
 }
 
-// hostPaths are the only host paths that a volume may name. All are mounted read-only.
+// hostPaths are the only host paths that a volume may name. All are mounted read-only. That does not keep a
+// process from the environments and files of others, which /proc leads to, so they are a privilege.
 var hostPaths = []string{"/proc", "/sys/fs/cgroup"}
 
 // mount returns the mount of a volume. The runtime creates its directory, from the image.

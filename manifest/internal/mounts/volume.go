@@ -17,7 +17,7 @@ import (
 )
 
 // mountable lists the host directories that can be mounted, read-only. Monitoring agents need them to observe their
-// node.
+// node. Both show the processes of all apps, so they are a privilege.
 var mountable = []string{"/proc", "/sys/fs/cgroup"}
 
 // systemDirs lists the host directories that cannot be a source, except for those in mountable. Any other source is the
@@ -32,7 +32,8 @@ var volumeName = pattern.New(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 // Loader reads mounts.
 type Loader struct {
 	*tree.Report
-	Plain     bool     // an option of manifest.Load
+	Plain, CheckHostPaths, AllowPrivileged bool // options of manifest.Load
+
 	Resources []string // names of resources, which cannot be those of volumes
 }
 
@@ -156,7 +157,7 @@ func (l *Loader) sourceVolume(spec *api.ServiceSpec, n *tree.Node, from, to, mod
 			l.Problem(n, "service %s: volume %s: the node's %s can only be mounted read-only", spec.Name, tree.Quote(n.Source), host)
 			return api.Volume{}, false
 		}
-		return api.Volume{Host: host, Path: to, ReadOnly: true}, true
+		return api.Volume{Host: host, Path: to, ReadOnly: true}, l.checkHostPath(spec, n, host)
 	case host == "/" || within(host, systemDirs) || strings.HasSuffix(host, ".sock"):
 		l.Problem(n, "service %s: volume %s would mount a part of the node; only %s can be mounted, read-only",
 			spec.Name, tree.Quote(n.Source), strings.Join(mountable, " and "))
@@ -165,6 +166,23 @@ func (l *Loader) sourceVolume(spec *api.ServiceSpec, n *tree.Node, from, to, mod
 	l.Warn(n, "service %s: the source of volume %s is a directory kept by the rack, not one of the node",
 		spec.Name, tree.Quote(n.Source))
 	return api.Volume{Name: managedName(host), Path: to, ReadOnly: mode == "ro"}, true
+}
+
+// checkHostPath reports whether the rack gives a service a directory of its node.
+func (l *Loader) checkHostPath(spec *api.ServiceSpec, n *tree.Node, host string) bool {
+	switch {
+	case !l.CheckHostPaths:
+		return true
+	case !l.AllowPrivileged:
+		l.Problem(n, "service %s: volume %s would show the processes of all apps on its node, which this rack does not allow",
+			spec.Name, tree.Quote(n.Source)).Hint("remove it, or start the servers and agents with --allow-privileged")
+	case !slices.Contains(mountable, host):
+		l.Problem(n, "service %s: volume %s: nodes mount only the whole of %s", spec.Name, tree.Quote(n.Source),
+			strings.Join(mountable, " or ")).Hint("mount that instead")
+	default:
+		return true
+	}
+	return false
 }
 
 // checkMount reports whether a volume can be mounted at a path of the process.

@@ -139,7 +139,7 @@ func (q *Inspector) newServices(app api.AppName, text string) ([]api.ServiceSpec
 	if text == "" {
 		return nil, api.Errorf(api.CodeInvalid, "nothing to change: the manifest is empty")
 	}
-	options := manifest.Options{SkipRequired: true, AllowPrivileged: q.AllowPrivileged}
+	options := manifest.Options{SkipRequired: true, AllowPrivileged: q.AllowPrivileged, CheckHostPaths: true}
 	if q.Env != nil {
 		var err error
 		if options.Env, err = q.Env(app); err != nil {

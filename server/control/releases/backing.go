@@ -14,7 +14,7 @@ import (
 
 // options adds the options with which this rack reads manifests.
 func (s Releases) options(o manifest.Options) manifest.Options {
-	o.AllowPrivileged = s.Cfg.AllowPrivileged
+	o.AllowPrivileged, o.CheckHostPaths = s.Cfg.AllowPrivileged, true
 	if s.Cfg.Store.View().Format() < resourcesFormat {
 		o.Outside = Outside(nil)
 	}

@@ -88,6 +88,9 @@ func (s Releases) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*p
 		if err := checkMajors(v, a.Name, build.Services); err != nil {
 			return nil, pb.Error(err)
 		}
+		if err := checkPrivileges(v, build.Services); err != nil {
+			return nil, pb.Error(err)
+		}
 	}
 	build.Author, build.Reason = req.Actor, req.Reason
 	if _, err := s.Propose(ctx, req, "build", state.CreateBuild{Build: *build}); err != nil {

@@ -21,12 +21,12 @@ func (s Releases) Summarize(r *api.Release) (*core.ManifestSummary, error) {
 		return nil, err
 	}
 	o := manifest.Options{Env: env, AllowPrivileged: s.Cfg.AllowPrivileged, Outside: Outside(r.Services),
-		AWS: r.Managed != nil}
+		AWS: r.Managed != nil, CheckHostPaths: true}
 	m, err := manifest.Load(r.Manifest, o)
 	out := &core.ManifestSummary{}
 	if err != nil {
 		out.Err = fmt.Errorf("release %s cannot be deployed: %w", r.ID, err)
-		o.SkipRequired, o.AllowPrivileged = true, true
+		o.SkipRequired, o.AllowPrivileged, o.CheckHostPaths = true, true, false
 		m, err = manifest.Load(r.Manifest, o)
 	}
 	if err == nil {
