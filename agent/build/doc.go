@@ -22,6 +22,7 @@
 // More limits:
 // - "# syntax=" lines are ignored, and entitlements (host network, insecure steps) are not given.
 // - A source policy refuses images of other apps.
+// - Each app has its own cache mounts, and its own results of the steps that use those or secrets.
 // - All steps share one limit of memory and of processes; the engine has its own.
 // - A build may take an hour.
 // - A source archive is unpacked with Unpack, which trusts nothing.

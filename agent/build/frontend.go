@@ -77,9 +77,14 @@ type maskingClient struct {
 	mask    *mask
 }
 
-// Solve hides values in the names of steps, which the engine prints and stores in its cache.
+// Solve hides values in the names of steps, which the engine prints and stores in its cache. It also keeps the
+// steps to the cache of their app.
 func (d *maskingClient) Solve(ctx context.Context, req gateway.SolveRequest) (*gateway.Result, error) {
 	if req.Definition != nil {
+		req.Definition = req.Definition.CloneVT() // the frontend keeps using its own
+		if err := keepApart(req.Definition, d.BuildOpts().Opts[namespaceAttr]); err != nil {
+			return nil, err
+		}
 		for _, step := range req.Definition.Metadata {
 			for key, text := range step.Description {
 				step.Description[key] = d.mask.text(text)

@@ -76,9 +76,10 @@ func solveOptions(job *Job, p *plan, dir fsutil.FS) (client.SolveOpt, error) {
 		return client.SolveOpt{}, err
 	}
 	attrs := map[string]string{
-		"cmdline":   "builtin", // never run the foreign program that a "# syntax=" line names
-		"filename":  p.dockerfile,
-		secretsAttr: string(values),
+		"cmdline":     "builtin", // never run the foreign program that a "# syntax=" line names
+		"filename":    p.dockerfile,
+		secretsAttr:   string(values),
+		namespaceAttr: job.namespace(),
 	}
 	if p.target != "" {
 		attrs["target"] = p.target
@@ -100,7 +101,7 @@ func solveOptions(job *Job, p *plan, dir fsutil.FS) (client.SolveOpt, error) {
 		FrontendAttrs: attrs,
 		LocalMounts:   map[string]fsutil.FS{"context": dir, "dockerfile": dir},
 		// With a stable key the engine requests only files that changed since the last build.
-		SharedKey:    string(job.App) + "/" + string(p.services[0]),
+		SharedKey:    job.namespace() + "/" + string(p.services[0]),
 		SourcePolicy: sourcePolicy(job.App),
 		Session:      []session.Attachable{&logins{all: job.Build.Registries}, secretsprovider.FromMap(secrets)},
 		Exports: []client.ExportEntry{{Type: client.ExporterImage, Attrs: map[string]string{

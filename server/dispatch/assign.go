@@ -179,8 +179,9 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	if err != nil {
 		return a, err
 	}
-	values := map[string]string{}
+	values, created := map[string]string{}, time.Time{}
 	if app, ok := v.App(p.App); ok {
+		created = app.Created
 		if values, err = open.Values(valuesOf(v, app)); err != nil {
 			return a, err
 		}
@@ -190,7 +191,7 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	args := links.Resolve(secrets.Env, nil, nil, values)
 	maps.Copy(args, secrets.Args)
 	a.Build = &api.BuildAssignment{ID: build.ID, Source: build.Source, Services: build.Services, Args: args,
-		Options: options, Platforms: api.Platforms(v.Nodes())}
+		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created}
 	for r := range v.Registries() {
 		login, err := open.Registry(r)
 		if err != nil {
