@@ -1,7 +1,7 @@
 // Package dns answers DNS queries for the names of a rack on one node:
 //
 //   - <service>.<app>.<rack>.local has the addresses of the healthy processes of a service. <service>.<app> also
-//     works, unless the app's name is a public top-level domain.
+//     works. If the app's name is a public top-level domain, short.go decides for whom.
 //   - <address with dashes>.<service>.<app>.<rack>.local is the name of a single process. Reverse lookups of its
 //     address return this name.
 //   - _<service>._tcp.<app>.<rack>.local has SRV records that point to these names, if the servers report ports.
@@ -13,6 +13,6 @@
 //
 // A Secondary gives the same answers in another process, which keeps running without the agent.
 //
-// The table is immutable and replaced as a whole, so queries take no lock. Goroutines: one listener each for UDP and
+// The table is immutable and replaced as a whole, so most queries take no lock. Goroutines: one listener each for UDP and
 // TCP, and one per query. The number of queries that wait for other name servers is limited.
 package dns

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"golang.org/x/net/publicsuffix"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -30,6 +29,7 @@ type Server struct {
 	zone      string // fully qualified, lower case
 	networks  []netip.Prefix
 	upstreams upstreams
+	internet  verdicts
 	table     atomic.Pointer[table] // nil before the first Set
 }
 
@@ -48,7 +48,11 @@ func (s *Server) SetNetworks(networks ...netip.Prefix) { s.networks = networks }
 
 // Set replaces the table, which maps "service.app" to addresses, in order. Addresses with a port also get SRV records;
 // port 0 means none.
-func (s *Server) Set(names map[string][]netip.AddrPort) { s.table.Store(newTable(names)) }
+func (s *Server) Set(names map[string][]netip.AddrPort) {
+	t := newTable(names)
+	s.table.Store(t)
+	s.internet.keep(t)
+}
 
 // packetMax is how long a server waits for a packet before it waits again. That has no other effect than to wake up.
 const packetMax = time.Hour
@@ -188,6 +192,8 @@ func (s *Server) answer(q *dns.Msg) *dns.Msg {
 		return reply(q, dns.RcodeServerFailure)
 	case !below && (t == nil || !t.has(key) || public(name)):
 		return nil
+	case below:
+		key = s.short(t, key)
 	}
 	m := reply(q, dns.RcodeSuccess)
 	m.Authoritative = true
@@ -237,11 +243,4 @@ func (s *Server) addPorts(m *dns.Msg, name string, ports []port) {
 		})
 		m.Extra = append(m.Extra, addresses(target, []net.IP{ports[i].ip})...)
 	}
-}
-
-// public reports whether a name ends in a public top-level domain. An app may be called "com", but its names must not
-// hide public ones.
-func public(name string) bool {
-	_, icann := publicsuffix.PublicSuffix(strings.TrimSuffix(name, "."))
-	return icann
 }

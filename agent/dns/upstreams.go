@@ -74,10 +74,15 @@ func (u *upstreams) ask(q *dns.Msg, network string) *dns.Msg {
 		return reply(q, dns.RcodeRefused)
 	}
 	defer u.leave()
+	return u.forward(context.Background(), q, network)
+}
+
+// forward is ask without the limit.
+func (u *upstreams) forward(ctx context.Context, q *dns.Msg, network string) *dns.Msg {
 	answer := new(dns.Msg)
 	question, err := q.Pack()
 	if err == nil {
-		question, err = u.asker.Forward(context.Background(), network, u.list(), question)
+		question, err = u.asker.Forward(ctx, network, u.list(), question)
 	}
 	if err == nil {
 		err = answer.Unpack(question)

@@ -15,14 +15,12 @@ func (e Endpoint) HostsFile() []byte {
 		e.Hostname)
 }
 
-// ResolvConf returns the /etc/resolv.conf of a process of app. The node is its name server. The search domains resolve
-// "service" in the app's domain, and "service.app" in the rack's. With ndots:2, names with one dot are searched there
-// before the public DNS, where shop, app and blog are top-level domains.
+// ResolvConf returns the /etc/resolv.conf of a process of app. The node is its name server. It resolves both "service"
+// and "service.app" in the search domain, which tells it who asks. With ndots:2, names with one dot are searched there
+// before the public DNS, where shop, app and blog are top-level domains. The rack's domain is no search domain, because
+// an app named com would then have example.com for all apps.
 func (n *Network) ResolvConf(app string) []byte {
 	search := strings.Trim(app+"."+n.cfg.Domain, ".")
-	if n.cfg.Domain != "" {
-		search += " " + n.cfg.Domain
-	}
 	return fmt.Appendf(nil, "nameserver %s\nsearch %s\noptions ndots:2\n", n.Gateway(), search)
 }
 

@@ -54,7 +54,7 @@ func worldlyServer(t *testing.T, n *Network, names map[string]string) {
 // lookupVar is the environment variable with the name that TestLookup resolves.
 const lookupVar = "SLIPWAY_TEST_LOOKUP"
 
-// TestLookup is not a test: TestRackNamesWinOverTheInternet runs it as a program that resolves a name with Go's
+// TestLookup is not a test: TestWhoseANameIs runs it as a program that resolves a name with Go's
 // resolver.
 func TestLookup(t *testing.T) {
 	name := os.Getenv(lookupVar)
@@ -96,16 +96,17 @@ func musl(t *testing.T, n *Network, resolvConf, name string) string {
 	return ""
 }
 
-// TestRackNamesWinOverTheInternet: "web.shop" is a service of the rack, even if somebody has a host of that name in the
-// top-level domain "shop". This holds for every C library and for Go. The JVM, Node and Python use the C library.
-func TestRackNamesWinOverTheInternet(t *testing.T) {
+// TestWhoseANameIs: "web.blog" is a service for the app blog, even if somebody has a host of that name in the top-level
+// domain "blog". The app com does not take example.com from it. This holds for every C library and for Go. The JVM, Node
+// and Python use the C library.
+func TestWhoseANameIs(t *testing.T) {
 	n := open(t, "world"+t.TempDir())
 	defer func() {
 		if err := n.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
 	}()
-	worldlyServer(t, n, map[string]string{"web.shop": "10.88.0.7", "db.shop": "10.88.0.8", "web.blog": "10.88.0.9"})
+	worldlyServer(t, n, map[string]string{"web.stall": "10.88.0.7", "shop.shop": "10.88.0.8", "web.blog": "10.88.0.9", "example.com": "10.88.0.10"})
 	e, err := n.Add(t.Context(), "pone")
 	if err != nil {
 		t.Fatal(err)
@@ -125,8 +126,8 @@ func TestRackNamesWinOverTheInternet(t *testing.T) {
 		return addr
 	}
 	for name, want := range map[string]string{
-		"web.shop": "10.88.0.7", "db.shop": "10.88.0.8", "web.blog": "10.88.0.9", "web": "10.88.0.9", "web.shop.test.local": "10.88.0.7",
-		"example.com": stranger, "www.example.com": stranger, "web.shop.": stranger, // a final dot means the internet
+		"web.stall": "10.88.0.7", "shop.shop": "10.88.0.8", "web.blog": "10.88.0.9", "web": "10.88.0.9", "example.com.test.local": "10.88.0.10",
+		"example.com": stranger, "www.example.com": stranger, "web.blog.": stranger, // a final dot means the internet
 	} {
 		for library, got := range map[string]string{
 			"glibc": run(name, "getent", "ahostsv4", name), "Go": run(name, os.Args[0], "-test.run=^TestLookup$"), "musl": musl(t, n, conf, name),
