@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -48,6 +49,8 @@ type Options struct {
 	// NamesFile is the file of a dns.Secondary, which answers DNS queries while no agent runs; "" for none.
 	NamesFile  string
 	Privileged bool
+	// LinkLocal are the link-local addresses that processes may reach, in the format of network.ParseLinkLocal.
+	LinkLocal []string
 	// Devices are the devices that the operator offers to processes, in the format of fingerprint.ParseDevice. GPUs
 	// are detected.
 	Devices []string
@@ -112,6 +115,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	}
 	machine.ID, machine.Addr, machine.Version = o.ID, o.Addr, o.Version
 	maps.Copy(machine.Attributes, o.Attributes)
+	machine.Attributes[api.AttributePrivileged] = strconv.FormatBool(o.Privileged)
 	if o.Name != "" {
 		machine.Name = o.Name
 	}

@@ -39,6 +39,9 @@ func openNetwork(ctx context.Context, o Options, machine api.Node, domain string
 		return nil, err
 	}
 	conf := network.Config{Name: o.Dir, Dir: o.Run, Domain: domain, Rack: o.Cluster, Direct: o.Direct, Log: o.Log}
+	if conf.LinkLocal, err = network.ParseLinkLocal(o.LinkLocal); err != nil {
+		return nil, err
+	}
 	if own.Network != "" {
 		if conf.Subnet, err = netip.ParsePrefix(own.Subnet); err == nil {
 			conf.Cluster, err = netip.ParsePrefix(own.Network)

@@ -39,6 +39,8 @@ type Config struct {
 	Underlay netip.Addr
 	// Direct determines whether peers on the same link are reached without the overlay.
 	Direct Direct
+	// LinkLocal are the link-local networks that processes may reach.
+	LinkLocal []netip.Prefix
 	// Port is the UDP port of the overlay; 0 is 4789.
 	Port uint16
 	// Dir is the directory for the namespaces, the peers and the last address. It must not survive a reboot, as the

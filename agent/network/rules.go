@@ -17,6 +17,7 @@ import (
 // Processes can reach one another on all nodes, and the outside, which sees the node's address. On a node itself, they
 // can reach only published ports and, on their own node, its DNS. If the reply of a published port could not find its
 // way back, the connection is masqueraded: from a process on the same bridge, and from the node's loopback address.
+// Link-local addresses are not part of the outside.
 //
 // For TCP connections that leave the bridge, the MSS is clamped to the MTU of the route. Hosts outside could not learn
 // otherwise that a part of the path has a smaller MTU than the bridge.
@@ -35,7 +36,7 @@ func (n *Network) rules() string {
 	return words.Replace(`table ip TABLE
 delete table ip TABLE
 table ip TABLE {
-` + n.portRules() + names + sets + `	chain sources {
+` + n.portRules() + names + sets + n.linkLocalRules() + `	chain sources {
 		type filter hook prerouting priority raw; policy accept;
 		iifname BRIDGE ip saddr != SUBNET drop
 		iifname BRIDGE ip saddr GATEWAY drop

@@ -33,14 +33,20 @@ type agentFlags struct {
 	metrics    string
 	direct     string
 	privileged bool
+	linkLocal  []string
 	devices    []string
 	ec2        bool
 	metadata   string // URL of the metadata service of EC2; "" for its own
 	edge       edgeFlags
 }
 
-// check validates the router's flags. The router would refuse them too, but only in its own log.
-func (f *agentFlags) check() error { return f.edge.apply(new(router.Config)) }
+// check validates flags before anything starts. The router would refuse its own too, but only in its log.
+func (f *agentFlags) check() error {
+	if _, err := network.ParseLinkLocal(f.linkLocal); err != nil {
+		return err
+	}
+	return f.edge.apply(new(router.Config))
+}
 
 func (f *agentFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.containerd, "containerd", tools.ContainerdAuto, `"auto", "own", or the path of a socket`)
@@ -51,7 +57,11 @@ func (f *agentFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.direct, "direct-routes", string(network.DirectAuto),
 		"whether nodes on the same link reach each other's processes without the overlay:\n"+
 			`"auto" where the link passes their packets, "always", or "never"`)
-	cmd.Flags().BoolVar(&f.privileged, "allow-privileged", false, "allow privileged services on this node")
+	cmd.Flags().BoolVar(&f.privileged, "allow-privileged", false,
+		"allow privileged services, added capabilities and mounts of /proc and /sys/fs/cgroup on this node")
+	cmd.Flags().StringSliceVar(&f.linkLocal, "allow-link-local", nil,
+		"address or network in 169.254.0.0/16 that all processes of this node may reach; may be repeated.\n"+
+			"The metadata service of a cloud would give them the role and the user data of the machine")
 	cmd.Flags().StringArrayVar(&f.devices, "device", nil,
 		"devices that services can ask for by NAME, each for one process at a time; may be repeated:\n"+
 			"NAME=PATH[,PATH...][;vendor=V;model=M;KEY=VALUE], for example coral=/dev/apex_0;vendor=google. GPUs of NVIDIA and AMD are found")
@@ -161,7 +171,7 @@ func runNode(
 		Cluster: m.identity.Name().Cluster, ID: api.NodeID(m.identity.Name().ID), Version: version,
 		Server: m.conn, Servers: m.setServers, Runtime: engine, Ingress: proxy, NamesFile: p.namesFile(),
 		Privileged: f.privileged, Devices: f.devices, Attributes: cloud.attributes, Ending: cloud.ending,
-		Layers: engine, Metrics: registry, Log: log,
+		Layers: engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal,
 		Record: []history.Job{
 			{Name: "slipway-agent", Gather: history.Own(registry)},
 			{Name: "slipway-router", Gather: history.Text(proxy.Metrics)},
