@@ -13,6 +13,6 @@
 //
 // A Secondary gives the same answers in another process, which keeps running without the agent.
 //
-// The table is immutable and replaced as a whole, so most queries take no lock. Goroutines: one listener each for UDP and
+// The table is immutable and replaced as a whole, so queries need no lock. Goroutines: one listener each for UDP and
 // TCP, and one per query. The number of queries that wait for other name servers is limited.
 package dns

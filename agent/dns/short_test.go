@@ -120,7 +120,7 @@ func TestVerdictsOutliveTheNameServers(t *testing.T) {
 	w.names.Store("db.dev.", true) // somebody registers it
 	w.fails.Store(false)
 	s.internet.names["db.dev"].asked = time.Now().Add(-verdictLife)
-	for end := time.Now().Add(time.Minute); inRack(s, "blog", "db.dev"); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); inRack(s, "blog", "db.dev"); time.Sleep(time.Millisecond) { // polls
 		if time.Now().After(end) {
 			t.Fatal("an old verdict is not renewed")
 		}
