@@ -12,11 +12,32 @@ type Canary struct {
 	Shares []int         `json:"shares,omitempty" since:"6"`
 	Pause  time.Duration `json:"pause,omitempty" since:"6"` // how long each share lasts
 	// Errors is how many more requests may fail than with the old release, in percentage points. Latency is how much
-	// longer nine of ten requests may take, in percent.
+	// higher the p90 of their times may be, in percent.
 	Errors  float64 `json:"errors,omitempty" since:"6"`
 	Latency int     `json:"latency,omitempty" since:"6"`
 	// Requests is how many requests the new release must have answered; 0 lets the rack calculate it from Errors.
 	Requests int `json:"requests,omitempty" since:"6"`
+	// ClientErrors is how many more requests may get a status from 400 to 499, in percentage points; 0 for the default.
+	ClientErrors float64 `json:"client_errors,omitempty" since:"12"`
+	// Queries are about the metrics of the app.
+	Queries []CanaryQuery `json:"queries,omitempty" since:"12"`
+}
+
+// CanaryQuery is a query in PromQL, and the limits of its value. Of the copies of the service, it sees only those of
+// the new release.
+type CanaryQuery struct {
+	Query string   `json:"query,omitempty" since:"12"`
+	Min   *float64 `json:"min,omitempty" since:"12"`
+	Max   *float64 `json:"max,omitempty" since:"12"`
+}
+
+// CanaryAnswer is the newest answer to a CanaryQuery.
+type CanaryAnswer struct {
+	At      time.Time `json:"at"`
+	Value   float64   `json:"value"`
+	Problem string    `json:"problem,omitempty"` // why there is no value
+	// Outside is how many values in a row were outside of the limits.
+	Outside int `json:"outside,omitempty"`
 }
 
 // CanarySteps are those of a deployment, one for a service. Deployments point to them, so that they can be compared.
@@ -61,8 +82,11 @@ type CanaryResult struct {
 type CanaryFigures struct {
 	Requests uint64 `json:"requests,omitempty" since:"6"`
 	Errors   uint64 `json:"errors,omitempty" since:"6"` // answered with a status from 500, or not completely
-	// Latency is what nine of ten requests took at most.
+	// Latency is the p90 of their times.
 	Latency time.Duration `json:"latency,omitempty" since:"6"`
+	// Abandoned are those whose client left before the response began. ClientErrors got a status from 400 to 499.
+	Abandoned    uint64 `json:"abandoned,omitempty" since:"12"`
+	ClientErrors uint64 `json:"client_errors,omitempty" since:"12"`
 }
 
 // CanaryStatus is a step that has not ended, with what it waits for.
@@ -77,6 +101,8 @@ type CanaryCount struct {
 	Split CanaryID    `json:"split"`
 	New   CanaryTally `json:"new"`
 	Old   CanaryTally `json:"old"`
+	// Answers are those to the queries of the canary, in their order. The leader adds them.
+	Answers []CanaryAnswer `json:"answers,omitempty"`
 }
 
 // CanaryID identifies a share of a deployment.
@@ -91,6 +117,10 @@ type CanaryTally struct {
 	Requests uint64                   `json:"requests"`
 	Errors   uint64                   `json:"errors"`
 	Times    map[time.Duration]uint64 `json:"times,omitempty"`
+	// Abandoned and ClientErrors are parts of Requests, as in CanaryFigures. Open are others, which have not ended.
+	Abandoned    uint64 `json:"abandoned,omitempty"`
+	ClientErrors uint64 `json:"client_errors,omitempty"`
+	Open         uint64 `json:"open,omitempty"`
 }
 
 // RouteCanary divides the clients of a route between two releases. The same client always gets the same release, until

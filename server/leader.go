@@ -77,7 +77,7 @@ func (s *Server) term(ctx context.Context) error {
 	defer s.dispatch.Lead()()
 	l := &loop{
 		store: s.store, heartbeats: s.dispatch.Heartbeats, unanswered: s.dispatch.Unanswered, doubts: s.dispatch.Doubts(),
-		canaries: s.dispatch.Canaries, now: time.Now, seed: randomSeed, settle: s.cfg.settle, log: s.cfg.Log,
+		canaries: s.canaries, now: time.Now, seed: randomSeed, settle: s.cfg.settle, log: s.cfg.Log,
 		proposed: s.metrics.proposed, passed: s.metrics.passed, processed: s.recordProcessed, advanced: s.advanced,
 	}
 	group, ctx := errgroup.WithContext(ctx)
@@ -94,6 +94,7 @@ func (s *Server) term(ctx context.Context) error {
 		return scaling.Run(ctx, scaling.Config{Store: s.store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,
 			Traffic: s.dispatch.Traffic, Held: s.dispatch.Held(), Value: s.control.MetricValue, Now: time.Now, Log: s.cfg.Log})
 	})
+	group.Go(func() error { return s.askCanaries(ctx) })
 	group.Go(func() error { return s.provider.Run(ctx) })
 	group.Go(func() error { return aws.Run(ctx, s.aws()) })
 	group.Go(func() error { return s.targets.Run(ctx) })

@@ -120,6 +120,7 @@ type Server struct {
 	seen   map[string]serverHealth // servers, by ID
 
 	dispatch *dispatch.Server
+	answers  canaryAnswers
 	control  *control.Server
 	backups  *backups.Runner
 	provider *provider.Runner
@@ -228,7 +229,7 @@ func (s *Server) openServices() (err error) {
 		Version: s.cfg.Version, AllowPrivileged: s.cfg.AllowPrivileged, Servers: s.store.Servers, Members: s,
 		SpreadImage: s.spreadImage, Backup: s.Backup,
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
-		Balancers: s.dispatch.Balancers, Canaries: s.dispatch.Canaries,
+		Balancers: s.dispatch.Balancers, Canaries: s.canaries,
 		History:          s.history.Read,
 		CheckDNSProvider: s.zones().Check,
 		CheckProvider:    s.provider.Check,

@@ -34,8 +34,11 @@ type proxyRequest struct {
 	// number is that of the client, and counter counts the request, while clients are divided between releases.
 	number, numberCookie string
 	counter              *canary.Counter
-	// status is the status that the client got, or 0 before the response.
+	// status is the status that the client got, or 0 before the response. For a gRPC call that has ended, it is the one
+	// that means the same as the status of the call.
 	status int
+	// admitted: the request is meant for a process. The router has neither redirected nor refused it.
+	admitted bool
 	// wroteHeader: the client has got a part of the process's response, so the router cannot send its own.
 	wroteHeader bool
 	// gone: the client had disconnected when the last attempt failed.
@@ -99,12 +102,14 @@ func (f *proxyRequest) choose() *targets.Target {
 	}
 	if f.route.Split != nil && tg != nil {
 		f.counter = f.route.Split.Counter(tg.ID.Process)
+		f.counter.Begin()
 	}
 	return tg
 }
 
 // side returns the part of the route that the client gets: all of it, if clients are not divided.
 func (f *proxyRequest) side() *routes.Route {
+	f.counter.Withdraw()
 	f.cookies, f.counter = nil, nil
 	if f.route.Split == nil {
 		return f.route

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -93,6 +95,8 @@ type grpcCall struct {
 	*proxyRequest
 	host string
 	sent *replay.Buffer // the request body; nil if there is none
+	// response is nil until it begins.
+	response *http.Response
 
 	// idle cancels the call when a side takes too long; see updateIdle.
 	idle *time.Timer
@@ -159,7 +163,7 @@ func (g *grpcCall) RoundTrip(req *http.Request) (*http.Response, error) {
 
 // answered runs before the head of the response is sent to the client.
 func (g *grpcCall) answered(resp *http.Response) error {
-	g.status, g.wroteHeader = resp.StatusCode, true
+	g.status, g.wroteHeader, g.response = resp.StatusCode, true, resp
 	if g.sent != nil {
 		g.sent.Stop()
 	}
@@ -169,6 +173,21 @@ func (g *grpcCall) answered(resp *http.Response) error {
 		resp.Header.Add("Set-Cookie", cookie)
 	}
 	return nil
+}
+
+// ended records what became of the call, when its response has ended with an error or io.EOF. The status of HTTP is 200
+// whatever that is. The status of the call is in the trailers, or in the head of a response without a message.
+func (g *grpcCall) ended(err error) {
+	head := g.response.Header
+	switch kind := head.Get("Content-Type"); {
+	case !errors.Is(err, io.EOF):
+		if g.r.Context().Err() == nil { // else the client has left
+			g.route.Metrics.Cut.Inc()
+			g.broken = true
+		}
+	case g.status == http.StatusOK && (kind == "application/grpc" || strings.HasPrefix(kind, "application/grpc+")):
+		g.status = g.route.Metrics.Called(cmp.Or(g.response.Trailer.Get("Grpc-Status"), head.Get("Grpc-Status")))
+	}
 }
 
 func (g *grpcCall) failed(req *http.Request, err error) {
@@ -202,5 +221,8 @@ func (b *watchedBody) Read(p []byte) (int, error) {
 		b.call.undelivered[b.direction] = n > 0
 		b.call.requestDone = b.call.requestDone || b.direction == toTarget && err != nil
 	})
+	if err != nil && b.direction == toClient {
+		b.call.ended(err)
+	}
 	return n, err
 }

@@ -21,9 +21,14 @@ func (r *Router) record(f *proxyRequest, start time.Time) {
 			Status: f.status, Process: f.process})
 	}
 	f.route.Metrics.Answered(f.status)
-	f.counter.Count(f.status, f.broken, time.Since(start))
+	if !f.admitted {
+		f.route.Metrics.Refused.Inc()
+		return
+	}
+	took := time.Since(start)
+	f.counter.Count(f.status, f.broken, took)
 	if f.status != 101 { // the duration of an upgraded connection says nothing about latency
-		f.route.Metrics.Duration.Observe(time.Since(start).Seconds())
+		f.route.Metrics.Duration.Observe(took.Seconds())
 	}
 }
 

@@ -62,11 +62,9 @@ func (r *Router) answer(w http.ResponseWriter, req *http.Request) {
 	}
 	load := rt.Metrics.InFlight
 	load.Inc()
-	rt.Traffic.Begin()
 	defer func() {
 		f.releaseTarget()
 		load.Dec()
-		rt.Traffic.End()
 		r.record(f, f.begun)
 	}()
 	f.serve(host)
@@ -85,6 +83,10 @@ func (f *proxyRequest) serve(host string) {
 	case f.route.Gate != nil && !f.wait(host):
 		return
 	}
+	// Only what is meant for a copy scales the service, or keeps it awake.
+	f.admitted = true
+	f.route.Traffic.Begin()
+	defer f.route.Traffic.End()
 	if !f.acquireTarget(host) {
 		if f.r.Context().Err() != nil {
 			f.status = statusClientGone

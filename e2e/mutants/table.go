@@ -121,11 +121,15 @@ var Mutants = []Mutant{
 
 	{"remove copies that were needed a minute ago", "server/steps/autoscale/step.go", "now.Sub(h.began) >= window",
 		"now.Sub(h.began) >= 0", scenario("TestCopiesFollowTheLoad")},
+	{"drop lines for a wrong password", "agent/drains/next.go", "p.Limit = 1 //",
+		"if p.Limit = 1; lines > 0 {\n\t\t\treturn p, Decision{Refused: lines}\n\t\t} //", Finder{"./agent/drains", "^TestWhatFollowsFromAnAnswer$", ""}},
 	{"ask for a machine twice", "server/steps/pools/size.go", "return m.Phase.Coming() && (",
 		"return m.Phase.Coming() && m.Phase != pools.Asked && (", Finder{"./server/sizing", "^TestPoolsGrow$", ""}},
 	{"take a machine that still runs something", "server/steps/pools/look.go", "\t\tlive = true\n",
 		"\t\tlive = len(n.RoutesDraining) > 0\n", Finder{"./server/sizing", "^TestPoolsGrow$", ""}},
 
+	{"a canary overlooks requests that hang", "server/steps/canary/judge.go", "t.Errors, t.Abandoned, t.ClientErrors}",
+		"t.Errors, 0, t.ClientErrors}", Finder{"./server/steps/canary", "^TestNext$", ""}},
 	{"forget to go back", "server/steps/rollout/step.go", "switch there := p.move(d.Previous) &&",
 		"switch there := p.move(d.Release) &&", scenario("TestBadReleasesFailFastAndGoBack")},
 	{"depend on the order of a map", "server/schedule.go",

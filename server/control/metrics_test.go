@@ -277,7 +277,7 @@ func TestWhyTellsLoadTargetAndNeed(t *testing.T) {
 }
 
 // TestTimeOfRequests: the queries for the target of a latency lead to the time and the rate of a service, and to 0 if it
-// gets no requests.
+// gets no requests. Those that routers refuse do not count.
 func TestTimeOfRequests(t *testing.T) {
 	f, nodes := newFixture(t), metricNodes{}
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
@@ -292,6 +292,8 @@ func TestTimeOfRequests(t *testing.T) {
 			}
 			err := store.Add(now.Add(time.Duration(i-4)*history.Every), []history.Sample{
 				{Labels: of("slipway_router_requests_total", "code", "200"), Value: float64(30 * i)},
+				{Labels: of("slipway_router_requests_total", "code", "429"), Value: float64(400 * i)},
+				{Labels: of("slipway_router_refused_total"), Value: float64(400 * i)},
 				{Labels: of("slipway_router_request_seconds_bucket", "le", "0.1"), Value: 0},
 				{Labels: of("slipway_router_request_seconds_bucket", "le", "0.3"), Value: float64(30 * i)},
 				{Labels: of("slipway_router_request_seconds_bucket", "le", "+Inf"), Value: float64(30 * i)},

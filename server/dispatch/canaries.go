@@ -30,6 +30,9 @@ func (s *Server) Canaries() map[api.CanaryID]api.CanaryCount {
 func add(sum *api.CanaryTally, t api.CanaryTally) {
 	sum.Requests += t.Requests
 	sum.Errors += t.Errors
+	sum.Abandoned += t.Abandoned
+	sum.ClientErrors += t.ClientErrors
+	sum.Open += t.Open
 	if sum.Times == nil {
 		sum.Times = map[time.Duration]uint64{}
 	}

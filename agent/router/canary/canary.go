@@ -96,12 +96,14 @@ func (s *Set) Status() (out []api.CanaryCount) {
 	return out
 }
 
-// Total returns how many requests were counted.
+// Total returns a number that changes when a request begins or ends.
 func (s *Set) Total() (total uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.counts {
-		total += c[0].requests.Load() + c[1].requests.Load()
+		for i := range c {
+			total += c[i].requests.Load() + uint64(c[i].begun.Load())
+		}
 	}
 	return total
 }
@@ -137,8 +139,26 @@ func (s *Split) Counter(process api.ProcessID) *Counter {
 
 // Counter counts the requests to one release.
 type Counter struct {
-	requests, errors atomic.Uint64
-	times            [129]atomic.Uint64 // by bucket
+	begun    atomic.Int64
+	requests atomic.Uint64 // that have ended
+	// Of these, each is in at most one of the following.
+	errors, abandoned, clientErrors atomic.Uint64
+
+	times [129]atomic.Uint64 // by bucket
+}
+
+// Begin counts a request that goes to the release.
+func (c *Counter) Begin() {
+	if c != nil {
+		c.begun.Add(1)
+	}
+}
+
+// Withdraw takes back Begin, for a request that goes elsewhere after all.
+func (c *Counter) Withdraw() {
+	if c != nil {
+		c.begun.Add(-1)
+	}
 }
 
 // perDouble is how many buckets there are from a time to twice that time.
@@ -155,15 +175,21 @@ func limit(bucket int) time.Duration {
 	return time.Duration(math.Exp2(float64(bucket)/perDouble) * float64(time.Microsecond))
 }
 
-// Count counts a request. broken means that its response was not complete.
+// Count counts a request that has ended. broken means that its response was not complete. One whose client has left
+// counts too, with the time until then: that is all there is to see of a process that hangs.
 func (c *Counter) Count(status int, broken bool, took time.Duration) {
 	const clientGone = 499
-	if c == nil || status == clientGone && !broken {
+	if c == nil {
 		return
 	}
 	c.requests.Add(1)
-	if status >= http.StatusInternalServerError || broken {
+	switch {
+	case status >= http.StatusInternalServerError || broken:
 		c.errors.Add(1)
+	case status == clientGone:
+		c.abandoned.Add(1)
+	case status >= http.StatusBadRequest:
+		c.clientErrors.Add(1)
 	}
 	if status != http.StatusSwitchingProtocols { // how long a WebSocket is open says nothing
 		c.times[bucket(took)].Add(1)
@@ -171,7 +197,9 @@ func (c *Counter) Count(status int, broken bool, took time.Duration) {
 }
 
 func (c *Counter) tally() api.CanaryTally {
-	t := api.CanaryTally{Requests: c.requests.Load(), Errors: c.errors.Load(), Times: map[time.Duration]uint64{}}
+	t := api.CanaryTally{Errors: c.errors.Load(), Abandoned: c.abandoned.Load(), ClientErrors: c.clientErrors.Load(),
+		Requests: c.requests.Load(), Times: map[time.Duration]uint64{}}
+	t.Open = uint64(max(c.begun.Load()-int64(t.Requests), 0))
 	for i := range c.times {
 		if n := c.times[i].Load(); n > 0 {
 			t.Times[limit(i)] = n

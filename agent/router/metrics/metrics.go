@@ -19,6 +19,8 @@ type Set struct {
 	cut      *prometheus.CounterVec
 	errors   *prometheus.CounterVec
 	upstream *prometheus.CounterVec
+	refused  *prometheus.CounterVec
+	calls    *prometheus.CounterVec
 	inFlight *prometheus.GaugeVec
 
 	mu sync.Mutex
@@ -30,6 +32,8 @@ type Set struct {
 type Service struct {
 	requests *prometheus.CounterVec // of this service, by code
 	upstream *prometheus.CounterVec // of this service, by reason
+	calls    *prometheus.CounterVec // of this service, by status of gRPC
+	Refused  prometheus.Counter
 	Duration prometheus.Observer
 	Retries  prometheus.Counter
 	Cut      prometheus.Counter
@@ -37,6 +41,8 @@ type Service struct {
 	InFlight prometheus.Gauge
 	// codes caches the counters by status, so that a request does not have to look them up by label.
 	codes [500]atomic.Pointer[prometheus.Counter] // index 0 is status 100
+	// statuses does the same for calls.
+	statuses [len(grpcStatuses)]atomic.Pointer[prometheus.Counter]
 }
 
 // Answered counts a response by its status.
@@ -64,10 +70,11 @@ func New(reg prometheus.Registerer) (*Set, error) {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "slipway_router_" + name, Help: help}, labels)
 	}
 	m := &Set{
-		requests: counter("requests_total", "Requests answered, by status.", "app", "service", "code"),
+		requests: counter("requests_total",
+			"Requests answered, by status. A gRPC call has the one that means the same.", "app", "service", "code"),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "slipway_router_request_seconds",
-			Help:    "Time from the head of a request to the end of its response.",
+			Help:    "Time from the head of a request to the end of its response, without refused requests.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60},
 		}, labels),
 		retries: counter("retries_total", "Requests sent again after a failure.", labels...),
@@ -76,13 +83,20 @@ func New(reg prometheus.Registerer) (*Set, error) {
 		upstream: counter("upstream_errors_total",
 			"Attempts without a complete response, by reason: connect, timeout or broken.",
 			"app", "service", "reason"),
+		refused: counter("refused_total",
+			"Requests that were not meant for a process: the router redirected them, or refused them by a rule or a pause.",
+			labels...),
+		calls: counter("grpc_calls_total", "Calls that a process has ended, by their status of gRPC.",
+			"app", "service", "status"),
 		inFlight: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "slipway_router_in_flight",
 			Help: "Requests and upgraded connections in flight.",
 		}, labels),
 		routes: make(map[api.ServiceKey]*Service),
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.duration, m.retries, m.cut, m.errors, m.upstream, m.inFlight} {
+	for _, c := range []prometheus.Collector{
+		m.requests, m.duration, m.retries, m.cut, m.errors, m.upstream, m.refused, m.calls, m.inFlight,
+	} {
 		if err := reg.Register(c); err != nil {
 			return nil, err
 		}
@@ -102,6 +116,8 @@ func (m *Set) Of(key api.ServiceKey) *Service {
 	rm := &Service{
 		requests: m.requests.MustCurryWith(labels),
 		upstream: m.upstream.MustCurryWith(labels),
+		calls:    m.calls.MustCurryWith(labels),
+		Refused:  m.refused.WithLabelValues(app, service),
 		Duration: m.duration.WithLabelValues(app, service),
 		Retries:  m.retries.WithLabelValues(app, service),
 		Cut:      m.cut.WithLabelValues(app, service),
@@ -132,6 +148,8 @@ func (m *Set) Keep(spec api.RouteTable) {
 		m.cut.DeletePartialMatch(labels)
 		m.errors.DeletePartialMatch(labels)
 		m.upstream.DeletePartialMatch(labels)
+		m.refused.DeletePartialMatch(labels)
+		m.calls.DeletePartialMatch(labels)
 		m.inFlight.DeletePartialMatch(labels)
 	}
 }

@@ -3,7 +3,10 @@ package apps
 import (
 	"context"
 	"fmt"
+	"math"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -94,8 +97,15 @@ func receipt(r *api.Receipt) string {
 // canaryFigures describes the requests to one release.
 func canaryFigures(f api.CanaryFigures) string {
 	text := fmt.Sprintf("%s, %d failed", shell.Count(int(f.Requests), "request"), f.Errors)
-	if f.Latency > 0 {
-		text += fmt.Sprintf(", nine of ten took up to %s", f.Latency.Round(f.Latency/100+1))
+	if f.Abandoned > 0 {
+		text += fmt.Sprintf(", %d abandoned", f.Abandoned)
+	}
+	if f.ClientErrors > 0 {
+		text += fmt.Sprintf(", %d with 4xx", f.ClientErrors)
+	}
+	if f.Latency > 0 { // with two digits, also from the receipt of an older rack
+		digits := len(strconv.FormatInt(int64(f.Latency), 10))
+		text += fmt.Sprintf(", p90 %s", f.Latency.Round(time.Duration(math.Pow10(digits-2))))
 	}
 	return text
 }

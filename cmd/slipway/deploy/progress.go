@@ -85,6 +85,9 @@ func progressLines(u api.DeploymentUpdate) []progressLine {
 		}
 	}
 	for _, c := range u.Canaries {
+		if c.Waits == "" { // it goes on in a moment
+			continue
+		}
 		lines = append(lines,
 			progressLine{key: "canary " + string(c.Service), text: shell.OneLine(fmt.Sprintf("%s: %s", c.Service, c.Waits))})
 	}

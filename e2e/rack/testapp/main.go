@@ -62,6 +62,12 @@ func handler(version string) http.Handler {
 	var sick atomic.Bool
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		if mode == "hangs" {
+			<-r.Context().Done()
+		}
+		if mode == "lost" {
+			w.WriteHeader(http.StatusNotFound)
+		}
 		if mode == "broken" {
 			http.Error(w, "no database", http.StatusInternalServerError)
 			return
@@ -91,7 +97,12 @@ func handler(version string) http.Handler {
 	mux.HandleFunc("/fill", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, fill("/data/fill")) })
 	mux.HandleFunc("/empty", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, os.Remove("/data/fill")) })
 	mux.HandleFunc("/echo", echo)
-	mux.HandleFunc("/metrics", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "jobs_waiting 7") })
+	mux.HandleFunc("/metrics", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintln(w, "jobs_waiting 7")
+		if mode == "miscounts" {
+			fmt.Fprintln(w, "orders_lost 3")
+		}
+	})
 	return mux
 }
 

@@ -181,9 +181,13 @@ func lifeKeys() Keys {
 			"canary":   listOf(percent(whole(1, 100))).or(percent(whole(1, 100))).slipwayOnly(),
 			"pause":    seconds(1, dayMax).slipwayOnly(),
 			"metrics": tableOf(Keys{
-				"errors":   percent(matching("a number above 0, at most 100", values.Adjustment)),
-				"latency":  percent(whole(1, 10_000)),
-				"requests": whole(1, 1_000_000_000),
+				"errors":       percent(matching("a number above 0, at most 100", values.Adjustment)),
+				"latency":      percent(whole(1, 10_000)),
+				"requests":     whole(1, 1_000_000_000),
+				"clientErrors": percent(matching("a number above 0, at most 100", values.Adjustment)),
+				"queries": listOf(tableOf(Keys{
+					"query": text(), "min": matching("a number", finite), "max": matching("a number", finite),
+				})),
 			}).slipwayOnly(),
 			"progressDeadline":  seconds(1, dayMax).v3().noEffect(),
 			"crashRestartLimit": whole(1, 1000).v3().noEffect(),

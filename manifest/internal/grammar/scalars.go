@@ -1,9 +1,11 @@
 package grammar
 
 import (
+	"math"
 	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
+	"strconv"
 )
 
 var percentRule = pattern.New(`^-?[0-9]{1,9}$`)
@@ -18,3 +20,9 @@ func anyWhole(n *tree.Node) string {
 }
 
 func number(s string) bool { return values.IsFraction(s) || percentRule.MatchString(s) }
+
+// finite accepts a number that JSON can hold.
+func finite(s string) bool {
+	v, err := strconv.ParseFloat(s, 64)
+	return err == nil && !math.IsNaN(v) && !math.IsInf(v, 0)
+}

@@ -35,6 +35,8 @@ type collector struct {
 	ctx context.Context //nolint:containedctx // the engine asks for a Querier without one
 	app api.AppName     // "" is all that the caller may see
 	own bool            // the rack itself asks, about the app
+	// hidden reports whether a query of the rack does not see a series of the app; nil if it sees all.
+	hidden func(pairs []string) bool
 
 	mu      sync.Mutex
 	missing error // what was not collected; nil if everything was
@@ -166,16 +168,21 @@ func (f *collection) lack(err error) {
 
 // visible reports whether the caller may see a series. Those without an app are about the rack.
 func (c *collector) visible(pairs []string) bool {
-	app := api.AppName("")
-	for i := 0; i+1 < len(pairs); i += 2 {
-		if pairs[i] == "app" {
-			app = api.AppName(pairs[i+1])
-		}
-	}
+	app := api.AppName(label(pairs, "app"))
 	if c.own {
-		return c.app == app
+		return c.app == app && (c.hidden == nil || !c.hidden(pairs))
 	}
 	return (c.app == "" || c.app == app) && c.Cfg.Callers.Visible(c.ctx, app)
+}
+
+// label returns the value of a label; "" if the series does not have it.
+func label(pairs []string, name string) (value string) {
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if pairs[i] == name {
+			value = pairs[i+1]
+		}
+	}
+	return value
 }
 
 // fetch reads what a node has for a query.

@@ -3,6 +3,7 @@ package metrics
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -19,9 +20,25 @@ const (
 // MetricValue answers a query of the rack itself about the metrics of one app, which must lead to one number.
 // Everything else is an error, also a result without a part of the nodes: it would be too low.
 func (m Metrics) MetricValue(ctx context.Context, app api.AppName, query string) (float64, error) {
+	return m.value(ctx, app, query, nil)
+}
+
+// CanaryValue is MetricValue for a query that sees, of the processes of a service, only some.
+func (m Metrics) CanaryValue(
+	ctx context.Context, key api.ServiceKey, copies []api.ProcessID, query string,
+) (float64, error) {
+	return m.value(ctx, key.App, query, func(pairs []string) bool {
+		process := api.ProcessID(label(pairs, "process"))
+		return process != "" && label(pairs, "service") == string(key.Service) && !slices.Contains(copies, process)
+	})
+}
+
+func (m Metrics) value(
+	ctx context.Context, app api.AppName, query string, hidden func(pairs []string) bool,
+) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, valueMax)
 	defer cancel()
-	c := &collector{Server: m.Server, ctx: ctx, app: app, own: true}
+	c := &collector{Server: m.Server, ctx: ctx, app: app, own: true, hidden: hidden}
 	q, err := m.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax), query, m.Cfg.Now())
 	answer, err := result(ctx, q, err)
 	switch {

@@ -1,6 +1,7 @@
 package releases
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,10 +93,17 @@ func notesOf(m *manifest.Manifest, runs []api.Timer) []string {
 	return out
 }
 
-// wrongQueries lists the targets that the number of copies cannot follow, because nobody can answer their query.
+// wrongQueries lists the targets that the number of copies cannot follow, and the measures that a canary cannot use,
+// because nobody can answer their query.
 func wrongQueries(m *manifest.Manifest) (notes []string) {
 	for i := range m.Services {
 		spec := &m.Services[i].Spec
+		for _, q := range cmp.Or(spec.Canary, &api.Canary{}).Queries {
+			if err := metrics.Check(q.Query); err != nil {
+				notes = append(notes, fmt.Sprintf("the canary of service %s will wait for you, because %q is no PromQL: %v",
+					spec.Name, q.Query, err))
+			}
+		}
 		if spec.Scale.Targets == nil || spec.Scale.Targets.Queries == nil {
 			continue
 		}

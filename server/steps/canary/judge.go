@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"slipway/api"
@@ -18,6 +19,8 @@ const (
 	errorsMin = 5
 	// errorsDefault is used if the rule of a release makes no sense.
 	errorsDefault = 2
+	// clientErrorsDefault is higher, because a single client can cause many of them.
+	clientErrorsDefault = 10
 	// timesMin is how many requests of each release are needed to compare how long they take.
 	timesMin = 50
 	// slowest is the part of the requests whose time does not count.
@@ -36,12 +39,61 @@ func margin(r api.Canary) float64 {
 	return errorsDefault / 100.0
 }
 
-// rate returns which part of the requests failed.
-func rate(t api.CanaryTally) float64 {
-	if t.Requests == 0 {
+// clientMargin is margin for the statuses from 400 to 499.
+func clientMargin(r api.Canary) float64 {
+	if r.ClientErrors > 0 && r.ClientErrors <= 100 {
+		return r.ClientErrors / 100
+	}
+	return max(clientErrorsDefault/100.0, margin(r))
+}
+
+// share is a number of requests out of all.
+type share struct{ some, all uint64 }
+
+// shareOf adds up parts of some requests.
+func shareOf(all uint64, parts ...uint64) share {
+	s := share{all: all}
+	for _, n := range parts {
+		s.some += min(n, all-s.some)
+	}
+	return s
+}
+
+// rate returns the share as a number from 0 to 1.
+func (s share) rate() float64 {
+	if s.all == 0 {
 		return 0
 	}
-	return float64(min(t.Errors, t.Requests)) / float64(t.Requests)
+	return float64(s.some) / float64(s.all)
+}
+
+// exceeds reports whether a share is larger than another by more than a margin, and not by chance.
+func (s share) exceeds(other share, margin float64) bool {
+	return s.some >= errorsMin && other.all > 0 && s.rate()-other.rate() > margin &&
+		differs(s.rate(), s.all, other.rate(), other.all)
+}
+
+// failures returns why more requests go wrong with the new release than with the old one; "" if they do not. Each
+// measure includes those before it, so a release that answers 404 where the old one failed is not worse.
+func failures(r api.Canary, fresh, old api.CanaryTally) string {
+	for i, m := range []struct {
+		margin float64
+		did    string
+	}{
+		{margin(r), "failed"},
+		{margin(r), "failed or were abandoned by their client"},
+		{clientMargin(r), "got a status from 400 or none"},
+	} {
+		of := func(t api.CanaryTally) share {
+			return shareOf(t.Requests, []uint64{t.Errors, t.Abandoned, t.ClientErrors}[:i+1]...)
+		}
+		if bad, usual := of(fresh), of(old); bad.exceeds(usual, m.margin) {
+			return fmt.Sprintf(
+				"%.1f %% of the requests to the new release %s (%d of %d), and %.1f %% of those to the old one (%d of %d)",
+				100*bad.rate(), m.did, bad.some, bad.all, 100*usual.rate(), usual.some, usual.all)
+		}
+	}
+	return ""
 }
 
 // differs reports whether a part of one set of requests is larger than that of another, and not by chance.
@@ -54,13 +106,8 @@ func differs(part float64, n uint64, other float64, m uint64) bool {
 // worse returns why the new release is worse than the old one, or "" if it is not or nobody can know. Times count only
 // if times is set: the first requests of a copy are slow.
 func worse(r api.Canary, fresh, old api.CanaryTally, times bool) string {
-	if fresh.Requests == 0 || old.Requests == 0 {
-		return ""
-	}
-	bad, usual := rate(fresh), rate(old)
-	if fresh.Errors >= errorsMin && bad-usual > margin(r) && differs(bad, fresh.Requests, usual, old.Requests) {
-		return fmt.Sprintf("%.1f %% of the requests to the new release failed (%d of %d), and %.1f %% of those to the old one (%d of %d)",
-			100*bad, fresh.Errors, fresh.Requests, 100*usual, old.Errors, old.Requests)
+	if why := failures(r, fresh, old); why != "" {
+		return why
 	}
 	if !times || r.Latency <= 0 || count(fresh) < timesMin || count(old) < timesMin {
 		return ""
@@ -69,16 +116,21 @@ func worse(r api.Canary, fresh, old api.CanaryTally, times bool) string {
 	limit := max(was+was*time.Duration(r.Latency)/100, was+latencyMin)
 	if slow := float64(above(fresh, limit)) / float64(count(fresh)); is > limit &&
 		differs(slow, count(fresh), slowest, count(old)) {
-		return fmt.Sprintf("nine of ten requests took up to %s with the new release, and %s with the old one", is, was)
+		return fmt.Sprintf("the p90 of the time of requests is %s with the new release, and %s with the old one", is, was)
 	}
 	return ""
 }
 
-// missing returns how many requests are missing to decide, as text; "" if there are enough. If all clients have the new
-// release, there is nothing to compare.
+// missing returns what is missing to decide; "" if nothing is. If all clients have the new release, there are no
+// requests to compare.
 func (s *Situation) missing() string {
-	if s.At.Share >= 100 {
-		return ""
+	if text := s.unanswered(); text != "" || s.At.Share >= 100 {
+		return text
+	}
+	open := func(t api.CanaryTally) share { return shareOf(t.Requests+t.Open, t.Open) }
+	if is, was := open(s.New), open(s.Old); is.exceeds(was, margin(s.Rule)) { // they may hang
+		return fmt.Sprintf("%d of %d requests to the new release have not ended, and %d of %d to the old one", is.some,
+			is.all, was.some, was.all)
 	}
 	need, text := needed(s.Rule, s.New, s.Old), ""
 	if s.New.Requests < need {
@@ -98,7 +150,7 @@ func needed(r api.Canary, fresh, old api.CanaryTally) uint64 {
 	if r.Requests > 0 {
 		return uint64(r.Requests)
 	}
-	m, usual := margin(r), rate(old)
+	m, usual := margin(r), shareOf(old.Requests, old.Errors).rate()
 	bad := min(usual+m, 1)
 	spread := bad * (1 - bad)
 	if old.Requests > 0 {
@@ -108,7 +160,8 @@ func needed(r api.Canary, fresh, old api.CanaryTally) uint64 {
 }
 
 func figures(t api.CanaryTally) api.CanaryFigures {
-	return api.CanaryFigures{Requests: t.Requests, Errors: t.Errors, Latency: latency(t)}
+	return api.CanaryFigures{Requests: t.Requests, Errors: t.Errors, Latency: latency(t), Abandoned: t.Abandoned,
+		ClientErrors: t.ClientErrors}
 }
 
 // count returns how many requests have a time.
@@ -129,12 +182,12 @@ func above(t api.CanaryTally, limit time.Duration) (n uint64) {
 	return n
 }
 
-// latency returns what the requests took at most, without the slowest.
+// latency returns the p90 of the times. It has two digits, because the buckets of routers are 19 % apart.
 func latency(t api.CanaryTally) time.Duration {
 	left := uint64(math.Ceil(float64(count(t)) * (1 - slowest)))
 	for _, most := range slices.Sorted(maps.Keys(t.Times)) {
 		if t.Times[most] >= left {
-			return most
+			return most.Round(time.Duration(math.Pow10(len(strconv.FormatInt(int64(most), 10)) - 2)))
 		}
 		left -= t.Times[most]
 	}

@@ -1,6 +1,7 @@
 package canary
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -16,11 +17,15 @@ type Situation struct {
 	At   api.CanaryStep
 	// New and Old are the requests to both releases since the share began.
 	New, Old api.CanaryTally
+	// Answers are those to the queries of the rule.
+	Answers []api.CanaryAnswer
 	// Ready means that all copies for the next share are ready, and Paused that the app is.
 	Ready, Paused bool
 	// Skip says why all clients can move at once; "" if they cannot.
 	Skip string
 	Now  time.Time
+	// Brief means that the format of the rack has no place for abandoned requests and client errors.
+	Brief bool
 }
 
 // Next returns the next step of a service, and what it waits for. The step is the same if nothing changes.
@@ -29,7 +34,7 @@ func Next(s Situation) (next api.CanaryStep, waits string) {
 	if s.Ended() {
 		return next, ""
 	}
-	if next.Worse = worse(s.Rule, s.New, s.Old, !s.early()); next.Worse != "" {
+	if next.Worse = cmp.Or(worse(s.Rule, s.New, s.Old, !s.early()), s.outside()); next.Worse != "" {
 		return s.record(next), ""
 	}
 	switch share := s.share(); {
@@ -64,7 +69,7 @@ func (s *Situation) hold(next api.CanaryStep) (api.CanaryStep, string) {
 	switch {
 	case missing == "" && !s.At.Manual:
 		return s.advance(next), ""
-	case !s.Now.Before(s.At.Since.Add(waitMax * s.Rule.Pause)):
+	case !s.Now.Before(s.At.Since.Add(s.patience())):
 		next.Manual = true
 	}
 	if next.Manual {
@@ -75,6 +80,14 @@ func (s *Situation) hold(next api.CanaryStep) (api.CanaryStep, string) {
 			missing)
 	}
 	return next, fmt.Sprintf("%s; %s", clients, missing)
+}
+
+// patience returns how long a share lasts without a decision, until a user must decide.
+func (s *Situation) patience() time.Duration {
+	if len(s.Rule.Queries) > 0 {
+		return max(waitMax*s.Rule.Pause, answersWithin)
+	}
+	return waitMax * s.Rule.Pause
 }
 
 // Ended reports whether nothing is left to decide.
@@ -95,7 +108,11 @@ func (s *Situation) advance(next api.CanaryStep) api.CanaryStep {
 
 // record adds what was measured during the share.
 func (s *Situation) record(next api.CanaryStep) api.CanaryStep {
-	next.Results = append(next.Results[:len(next.Results):len(next.Results)], s.Result())
+	r := s.Result()
+	if s.Brief {
+		r.New.Abandoned, r.New.ClientErrors, r.Old.Abandoned, r.Old.ClientErrors = 0, 0, 0, 0
+	}
+	next.Results = append(next.Results[:len(next.Results):len(next.Results)], r)
 	return next
 }
 

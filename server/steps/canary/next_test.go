@@ -1,6 +1,7 @@
 package canary
 
 import (
+	"errors"
 	"math"
 	"reflect"
 	"strings"
@@ -28,6 +29,11 @@ func during(after time.Duration, fresh, old api.CanaryTally) Situation {
 func TestNext(t *testing.T) {
 	const ms = time.Millisecond
 	change := func(s Situation, f func(*Situation)) Situation { f(&s); return s }
+	with := func(t api.CanaryTally, abandoned, clientErrors, open uint64) api.CanaryTally {
+		t.Abandoned, t.ClientErrors, t.Open = abandoned, clientErrors, open
+		return t
+	}
+	good := tally(1000, 0, ms)
 	for name, c := range map[string]struct {
 		s    Situation
 		does string // hold, go on, begin, manual, worse
@@ -48,7 +54,7 @@ func TestNext(t *testing.T) {
 		"a hiccup at the start":               {during(time.Second, tally(4, 4, ms), tally(100, 0, ms)), "hold", ""},
 		"it may be chance":                    {during(time.Minute, tally(100, 6, ms), tally(1000, 30, ms)), "hold", ""},
 		"slow, but it has just started":       {during(time.Minute, tally(1000, 0, 900*ms), tally(9000, 0, 100*ms)), "hold", ""},
-		"slow":                                {during(10*time.Minute, tally(1000, 0, 900*ms), tally(9000, 0, 100*ms)), "worse", "up to 900ms with the new release, and 100ms"},
+		"slow":                                {during(10*time.Minute, tally(1000, 0, 900*ms), tally(9000, 0, 100*ms)), "worse", "p90 of the time of requests is 900ms with the new release, and 100ms"},
 		"slower than anybody notices":         {during(10*time.Minute, tally(1000, 0, 3*ms), tally(9000, 0, ms)), "go on", ""},
 		"errors that no router can count":     {during(10*time.Minute, api.CanaryTally{Requests: 400, Errors: math.MaxUint64}, tally(400, 400, ms)), "go on", ""},
 		"a limit that is not a number":        {change(during(10*time.Minute, tally(1000, 500, ms), tally(9000, 0, ms)), func(s *Situation) { s.Rule.Errors = math.NaN() }), "worse", "50.0 %"},
@@ -58,6 +64,16 @@ func TestNext(t *testing.T) {
 		"copies for the next share start":     {change(during(0, api.CanaryTally{}, api.CanaryTally{}), func(s *Situation) { s.At.Since = time.Time{} }), "hold", "copies for 5 % of the clients start"},
 		"they are ready":                      {change(during(0, api.CanaryTally{}, api.CanaryTally{}), func(s *Situation) { s.At.Since, s.Ready = time.Time{}, true }), "begin", ""},
 		"blue-green":                          {change(during(10*time.Minute, tally(1, 0, ms), api.CanaryTally{}), func(s *Situation) { s.At.Share, s.Rule.Shares = 100, []int{100} }), "go on", ""},
+		"half of the clients give up":         {during(time.Minute, with(tally(140, 0, ms), 71, 0, 0), good), "worse", "50.7 % of the requests to the new release failed or were abandoned by their client (71 of 140)"},
+		"as many give up as before":           {during(10*time.Minute, with(good, 100, 0, 0), with(good, 95, 0, 0)), "go on", ""},
+		"a few fail and a few give up":        {during(time.Minute, with(tally(1000, 15, ms), 15, 0, 0), good), "worse", "(30 of 1000)"},
+		"half hang, and their clients wait":   {during(10*time.Minute, with(good, 0, 0, 1000), with(good, 0, 0, 2)), "hold", "1000 of 2000 requests to the new release have not ended, and 2 of 1002"},
+		"both have open streams":              {during(10*time.Minute, with(good, 0, 0, 310), with(good, 0, 0, 300)), "go on", ""},
+		"everything is not found":             {during(time.Minute, with(tally(70, 0, ms), 0, 70, 0), with(good, 0, 30, 0)), "worse", "100.0 % of the requests to the new release got a status from 400 or none (70 of 70), and 3.0 %"},
+		"a scanner has the new release":       {during(10*time.Minute, with(good, 0, 90, 0), with(good, 0, 10, 0)), "go on", ""},
+		"404 where the old release failed":    {during(10*time.Minute, with(tally(10000, 0, ms), 0, 3000, 0), tally(10000, 3000, ms)), "go on", ""},
+		"it is meant to refuse":               {change(during(10*time.Minute, with(good, 0, 1000, 0), good), func(s *Situation) { s.Rule.ClientErrors = 100 }), "go on", ""},
+		"the times of buckets":                {during(10*time.Minute, tally(1000, 0, 311743509), tally(9000, 0, 5792618)), "worse", "is 310ms with the new release, and 5.8ms with"},
 		"own number of requests":              {change(during(10*time.Minute, tally(20, 0, ms), tally(90, 0, ms)), func(s *Situation) { s.Rule.Requests = 20 }), "go on", ""},
 	} {
 		next, waits := Next(c.s)
@@ -78,6 +94,56 @@ func TestNext(t *testing.T) {
 		}
 		if does != c.does || !strings.Contains(waits+next.Worse, c.says) {
 			t.Errorf("%s: %s, want %s\n%q\n%q, want %q", name, does, c.does, next.Worse, waits, c.says)
+		}
+	}
+}
+
+// TestQueries: a share ends only while each query has a good value, and a row of bad ones ends the canary.
+func TestQueries(t *testing.T) {
+	none := math.NaN() // the query has no value
+	for name, c := range map[string]struct {
+		values     []float64
+		after, age time.Duration
+		does, says string
+	}{
+		"good":                     {[]float64{1, 5}, 10 * time.Minute, 0, "go on", ""},
+		"bad for a moment":         {[]float64{9, 9, 2, 9, 9, 2}, 10 * time.Minute, 0, "go on", ""},
+		"bad at the end":           {[]float64{2, 9}, 10 * time.Minute, 0, "hold", "q is 9 with the new release, and may be at most 5"},
+		"too high":                 {[]float64{9, 9, 9}, time.Minute, 0, "worse", "q is 9 with the new release, and may be at most 5"},
+		"too high, with gaps":      {[]float64{9, none, 9, 9, none}, time.Minute, 0, "worse", "q is 9"},
+		"too low at first":         {[]float64{0, 0, 0}, time.Minute, 0, "hold", ""},
+		"too low":                  {[]float64{0, 0, 0}, 10 * time.Minute, 0, "worse", "must be at least 1"},
+		"without a value":          {[]float64{2, none}, 10 * time.Minute, 0, "hold", "the query q cannot judge it: no value"},
+		"without one for too long": {[]float64{none}, 30 * time.Minute, 0, "hold", "no value; to go on: slipway promote --continue"},
+		"a new leader":             {nil, 10 * time.Minute, 0, "hold", "not answered yet"},
+		"an old answer":            {[]float64{2}, 10 * time.Minute, time.Minute, "hold", "not answered yet"},
+	} {
+		s := during(c.after, tally(1000, 0, time.Millisecond), tally(9000, 0, time.Millisecond))
+		s.Rule.Queries = []api.CanaryQuery{{Query: "q", Min: new(1.0), Max: new(5.0)}}
+		var a api.CanaryAnswer
+		for _, v := range c.values {
+			var err error
+			if math.IsNaN(v) {
+				v, err = 0, errors.New("no value")
+			}
+			a = Answer(s.Rule.Queries[0], a, v, err, s.Now.Add(-c.age))
+			s.Answers = []api.CanaryAnswer{a}
+		}
+		next, waits := Next(s)
+		if (next.Worse != "") != (c.does == "worse") || (next.Step > 0) != (c.does == "go on") || !strings.Contains(waits+next.Worse, c.says) {
+			t.Errorf("%s: %+v, waits for %q; want %s, %q", name, next, waits, c.does, c.says)
+		}
+	}
+}
+
+// TestResultsInAnOlderFormat: a rack whose upgrade is not finished judges by the new figures, and stores none of them.
+func TestResultsInAnOlderFormat(t *testing.T) {
+	fresh := api.CanaryTally{Requests: 100, Abandoned: 50, ClientErrors: 3}
+	for brief, want := range map[bool]api.CanaryFigures{true: {Requests: 100}, false: {Requests: 100, Abandoned: 50, ClientErrors: 3}} {
+		s := during(time.Minute, fresh, tally(1000, 0, time.Millisecond))
+		s.Brief = brief
+		if next, _ := Next(s); next.Worse == "" || next.Results[0].New != want {
+			t.Errorf("brief %v: %+v", brief, next)
 		}
 	}
 }
