@@ -32,6 +32,8 @@ type engine interface {
 	Signal(ctx context.Context, id api.ProcessID, sig syscall.Signal) error
 	// StopSignal returns the signal that asks the process to end.
 	StopSignal(ctx context.Context, a *api.Assignment) syscall.Signal
+	// Ready records on the node that a process is healthy.
+	Ready(a *api.Assignment) error
 	// Remove releases everything that the process held.
 	Remove(ctx context.Context, a *api.Assignment) error
 }
@@ -437,6 +439,9 @@ func (s *supervisor) recordHealth(ctx context.Context, a *api.Assignment, l Loca
 	changed := l.Status.Health != f.Health
 	l.Status.Health, l.Status.Probe = f.Health, f.Probe
 	if f.Health == api.HealthHealthy && l.Status.Healthy.IsZero() {
+		if err := s.engine.Ready(a); err != nil { // the servers will know, and that protects the data too
+			s.log.Error("first start not recorded", "process", s.id, "err", err)
+		}
 		l.Status.Healthy = s.now()
 	}
 	l.Status.Message = ""

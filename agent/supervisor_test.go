@@ -83,6 +83,8 @@ func (l *stubEngine) RunLifecycle(ctx context.Context, a *api.Assignment, m api.
 	}
 	return l.lifecycle(ctx)
 }
+func (l *stubEngine) Ready(*api.Assignment) error { return nil }
+
 func (l *stubEngine) StopSignal(context.Context, *api.Assignment) syscall.Signal {
 	return syscall.SIGTERM
 }

@@ -34,8 +34,10 @@ type Assignment struct {
 	Build     *BuildAssignment `json:"build,omitempty"`
 	// Purge means that the app is deleted for good: the data of the service is deleted with the process.
 	Purge bool `json:"purge,omitempty"`
-	// Volumes is App.Volumes.
+	// Volumes is the directory of the generation of its volumes, or else App.Volumes.
 	Volumes string `json:"volumes,omitempty"`
+	// VolumeState is nil if it has no volumes, or the rack has no records of them yet.
+	VolumeState *VolumeState `json:"volume_state,omitempty"`
 }
 
 // BuildAssignment is what a build process needs in addition to its image.

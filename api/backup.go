@@ -50,6 +50,12 @@ type Backup struct {
 	// there and read back completely. StoreProblem says why it is not in the rack's bucket.
 	Elsewhere    string `json:"elsewhere,omitempty" since:"5"`
 	StoreProblem string `json:"store_problem,omitempty" since:"5"`
+	// Before is set if the backup has the data that a restore was about to replace. It names the backup to be restored.
+	Before BackupID `json:"before,omitzero" since:"12"`
+	// Keep is how many backups its resource kept when it was made. If that number was lowered since, and the backup is
+	// one too many, Expires is the earliest time at which it is deleted.
+	Keep    int       `json:"keep,omitzero" since:"12"`
+	Expires time.Time `json:"expires,omitzero" since:"12"`
 }
 
 // Service returns the key of the service that the rack runs for the resource.

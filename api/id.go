@@ -130,6 +130,9 @@ func (s *IDs) Deployment() DeploymentID { return DeploymentID(s.letters('D', 'A'
 // Backup returns a new ID for a backup of a resource.
 func (s *IDs) Backup() BackupID { return BackupID(s.letters('K', 'A')) }
 
+// Suffix returns ten letters that make a name unique.
+func (s *IDs) Suffix() string { return s.letters('-', 'a')[1:] }
+
 // processIDs is the number of possible process IDs. processStep is the largest step between two consecutive IDs of one
 // generator.
 const (

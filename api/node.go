@@ -122,6 +122,8 @@ type NodeInfo struct {
 	Node      Node          `json:"node"`
 	Used      Amount        `json:"used"`
 	Processes []ProcessInfo `json:"processes"`
+	// Volumes are those whose data in use are on the node.
+	Volumes []VolumeRecord `json:"volumes,omitempty"`
 }
 
 // DrainPlan says what a drain of the node would do to each of its processes.
@@ -147,4 +149,6 @@ type DrainMove struct {
 	// Expected is the estimated downtime of the service, from how long its last start took and how long it may take to
 	// stop; 0 if there is none, or if it is unknown.
 	Expected time.Duration `json:"expected,omitempty"`
+	// Stays means that it keeps running on the node, because its volumes are there. The drain does not wait for it.
+	Stays bool `json:"stays,omitempty"`
 }

@@ -162,6 +162,8 @@ type Process struct {
 	// DrainedAt is when Desired became DesiredStop. Forced means that requests were still in flight then.
 	DrainedAt time.Time `json:"drained_at,omitzero"`
 	Forced    bool      `json:"forced,omitempty"`
+	// Generation is the generation of the volumes that it got with its node. 0 means the first.
+	Generation int32 `json:"generation,omitzero" since:"12"`
 	// Ready means that the process is healthy and that every router that sends it requests has acknowledged it.
 	Ready   bool      `json:"ready,omitempty"`
 	ReadyAt time.Time `json:"ready_at,omitzero"`
@@ -209,6 +211,8 @@ type RunSpec struct {
 	Deployment DeploymentID `json:"deployment,omitempty" since:"3"`
 	// Backup is the backup that is loaded into the process, a separate database, to verify it.
 	Backup BackupID `json:"backup,omitempty" since:"4"`
+	// Restore is the backup that is loaded into the process, a separate database, to fill a new generation of its volume.
+	Restore BackupID `json:"restore,omitzero" since:"12"`
 	// Env has variables for this process alone, as JSON, encrypted like Sealed. They override those of the release.
 	Env []byte `json:"env,omitempty" since:"5"`
 }

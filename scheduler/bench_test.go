@@ -257,6 +257,9 @@ func (r *largeRack) Node(id api.NodeID) (*api.Node, bool) {
 // Build implements State.
 func (r *largeRack) Build(api.BuildID) (*api.Build, bool) { return nil, false }
 
+// RecordedVolumes implements State.
+func (r *largeRack) RecordedVolumes(api.ServiceKey) []*api.VolumeRecord { return nil }
+
 // ProcessesOf implements State.
 func (r *largeRack) ProcessesOf(k api.ServiceKey) iter.Seq[*api.Process] {
 	return slices.Values(r.of[k])

@@ -166,6 +166,9 @@ func volumeNode(s State, k api.ServiceKey) api.NodeID {
 // volumeNodes iterates over the slots and nodes of copies with volumes that ran or were placed, oldest first. Other
 // processes with these volumes come last: the hook of a first deployment runs before any copy.
 func volumeNodes(s State, k api.ServiceKey) iter.Seq2[int, api.NodeID] {
+	if records := s.RecordedVolumes(k); len(records) > 0 {
+		return recordedNodes(s, k, records)
+	}
 	return func(yield func(int, api.NodeID) bool) {
 		for _, p := range copies(s, k) {
 			if p.Node == "" || !p.Live() && p.Observed.Started.IsZero() {

@@ -34,6 +34,8 @@ type State interface {
 	Process(id api.ProcessID) (*api.Process, bool)
 	// ProcessesOf iterates over the processes of a service, live and ended, in ID order.
 	ProcessesOf(k api.ServiceKey) iter.Seq[*api.Process]
+	// RecordedVolumes returns the records of the volumes of a service, by slot, the oldest first.
+	RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord
 }
 
 // Input holds what a pure function cannot get itself.
@@ -240,6 +242,7 @@ func (r *run) pending(p *api.Process) {
 			q.volumeNode = r.lentNode(p.Key(), spec)
 		}
 	}
+	separate(r.state, p, q)
 	nodes := newSearch(r.cluster, r.cluster.shapeOf(r.state, q.spec, q.ask), q)
 	defer nodes.done()
 	i, grant, ok := nodes.next(0)

@@ -33,7 +33,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 // one step decides. The check for silent nodes comes before them.
 func (d *Decider) allSteps() []step {
 	return []step{d.moveCanaries, drain.Step, builds.Step, rollout.Step, timers.Step, backups.Step,
-		ingress.Step, d.schedule, rotation.Step, expiry.Step, reap.Step, purge.Step}
+		ingress.Step, d.schedule, rotation.Step, expiry.Step, reap.Step, purge.Step, purge.Generations}
 }
 
 // batchMax is how many commands are proposed before the loop waits for their results. It limits how far the log can be

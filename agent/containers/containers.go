@@ -95,6 +95,9 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 	if err := c.reservations.claim(a.Process, a.Grant); err != nil {
 		return "", err
 	}
+	if err := c.expect(a); err != nil {
+		return "", err
+	}
 	network, addr, err := c.Networks.Add(ctx, a)
 	if err != nil {
 		return "", fmt.Errorf("network of process %s: %w", a.Process, err)
@@ -237,7 +240,7 @@ func (c *Engine) mount(a *api.Assignment, v api.Volume) (runtime.Mount, error) {
 		}
 		return runtime.Mount{Source: filepath.Clean(v.Host), Target: v.Path, ReadOnly: true}, nil
 	}
-	dir := filepath.Join(c.volumeDir(a), filepath.Base(filepath.Clean("/"+v.Directory(cmp.Or(a.Slot, api.LentSlot)))))
+	dir := c.pathOf(a, v)
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return runtime.Mount{}, api.Errorf(api.CodeInternal, "volume %q of service %s: %w", v.Name, a.Service, err)
 	}

@@ -42,11 +42,10 @@ func (c *Client) ReadBackup(ctx context.Context, app api.AppName, id api.BackupI
 	return writePieces(stream.Recv, "write the backup", w)
 }
 
-// Restore replaces the data of a resource with those of a backup. The resource must have a backup that is less than an
-// hour old.
+// Restore replaces the data of a resource with those of a backup, and waits until the resource runs with them. In a
+// rack WithoutGenerations, the resource must run, and have another backup that is less than an hour old.
 func (c *Client) Restore(ctx context.Context, app api.AppName, id api.BackupID, into api.ResourceName) error {
-	_, err := c.rpc.RestoreBackup(ctx,
-		&pb.RestoreBackupRequest{App: string(app), Backup: string(id), Resource: string(into)})
+	_, err := c.rpc.RestoreBackup(ctx, restoreRequest(app, id, into))
 	return pb.FromError(err)
 }
 

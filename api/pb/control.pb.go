@@ -646,6 +646,7 @@ type RestoreBackupRequest struct {
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	Backup        string                 `protobuf:"bytes,2,opt,name=backup,proto3" json:"backup,omitempty"`
 	Resource      string                 `protobuf:"bytes,3,opt,name=resource,proto3" json:"resource,omitempty"`
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -701,6 +702,82 @@ func (x *RestoreBackupRequest) GetResource() string {
 	return ""
 }
 
+func (x *RestoreBackupRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+// VolumeRequest names the volumes of a service by the ID of their record.
+type VolumeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Volume        string                 `protobuf:"bytes,2,opt,name=volume,proto3" json:"volume,omitempty"`
+	Generation    int32                  `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"` // to go back to
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VolumeRequest) Reset() {
+	*x = VolumeRequest{}
+	mi := &file_control_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VolumeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VolumeRequest) ProtoMessage() {}
+
+func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
+func (*VolumeRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *VolumeRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *VolumeRequest) GetVolume() string {
+	if x != nil {
+		return x.Volume
+	}
+	return ""
+}
+
+func (x *VolumeRequest) GetGeneration() int32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *VolumeRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type GetBackupStoreRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -709,7 +786,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +798,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +811,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{13}
+	return file_control_proto_rawDescGZIP(), []int{14}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -752,7 +829,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -764,7 +841,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -777,7 +854,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{14}
+	return file_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -831,7 +908,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -843,7 +920,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -856,7 +933,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{15}
+	return file_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -874,7 +951,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -886,7 +963,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -899,7 +976,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{16}
+	return file_control_proto_rawDescGZIP(), []int{17}
 }
 
 type PutAWSRequest struct {
@@ -913,7 +990,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -925,7 +1002,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -938,7 +1015,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{17}
+	return file_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -971,7 +1048,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -983,7 +1060,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -996,7 +1073,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{18}
+	return file_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -1017,7 +1094,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1029,7 +1106,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1042,7 +1119,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{19}
+	return file_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -1078,7 +1155,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1167,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1180,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{20}
+	return file_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -1145,7 +1222,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1157,7 +1234,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1170,7 +1247,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{21}
+	return file_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -1207,7 +1284,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1219,7 +1296,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1232,7 +1309,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{22}
+	return file_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -1274,7 +1351,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1363,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1376,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{23}
+	return file_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -1337,7 +1414,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1426,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1439,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{24}
+	return file_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -1410,7 +1487,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1499,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1512,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{25}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -1461,7 +1538,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1473,7 +1550,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1486,7 +1563,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -1506,7 +1583,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1518,7 +1595,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1531,7 +1608,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -1558,7 +1635,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1647,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1660,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -1616,7 +1693,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1705,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1718,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -1709,7 +1786,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1721,7 +1798,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1734,7 +1811,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -1755,7 +1832,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1767,7 +1844,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1780,7 +1857,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -1815,7 +1892,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1827,7 +1904,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1840,7 +1917,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -1876,7 +1953,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +1965,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +1978,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -1942,7 +2019,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +2031,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +2044,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -2005,7 +2082,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2017,7 +2094,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2030,7 +2107,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -2106,7 +2183,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2118,7 +2195,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2131,7 +2208,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -2208,7 +2285,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2297,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2310,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -2276,7 +2353,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2288,7 +2365,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2301,7 +2378,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -2407,7 +2484,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2419,7 +2496,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2432,7 +2509,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -2458,7 +2535,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2547,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +2560,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -2501,7 +2578,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2513,7 +2590,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2526,7 +2603,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 type NodeRequest struct {
@@ -2539,7 +2616,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2628,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2564,7 +2641,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -2597,7 +2674,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2609,7 +2686,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2622,7 +2699,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -2682,7 +2759,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2694,7 +2771,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2707,7 +2784,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 type PlanUpgradeRequest struct {
@@ -2718,7 +2795,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2730,7 +2807,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2743,7 +2820,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 type FinishUpgradeRequest struct {
@@ -2755,7 +2832,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +2844,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +2857,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -2800,7 +2877,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2889,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2902,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -2850,7 +2927,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2939,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +2952,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 type RotateAuthorityRequest struct {
@@ -2890,7 +2967,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2902,7 +2979,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2915,7 +2992,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -2941,7 +3018,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2953,7 +3030,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2966,7 +3043,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -2985,7 +3062,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2997,7 +3074,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3010,7 +3087,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -3028,7 +3105,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3040,7 +3117,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3053,7 +3130,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 type PushImageRequest struct {
@@ -3068,7 +3145,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3157,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3170,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -3118,7 +3195,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3130,7 +3207,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3143,7 +3220,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 type PutCertificateRequest struct {
@@ -3157,7 +3234,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3169,7 +3246,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3182,7 +3259,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -3216,7 +3293,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3228,7 +3305,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3241,7 +3318,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -3270,7 +3347,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3282,7 +3359,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3295,7 +3372,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -3334,7 +3411,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3346,7 +3423,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3359,7 +3436,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -3373,7 +3450,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3462,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3475,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -3431,7 +3508,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3443,7 +3520,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3456,7 +3533,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -3474,7 +3551,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3486,7 +3563,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3499,7 +3576,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 type PutDNSProviderRequest struct {
@@ -3517,7 +3594,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3529,7 +3606,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3542,7 +3619,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -3590,7 +3667,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3602,7 +3679,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3615,7 +3692,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -3640,7 +3717,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3652,7 +3729,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3665,7 +3742,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 type PutDrainRequest struct {
@@ -3681,7 +3758,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3693,7 +3770,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3706,7 +3783,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -3754,7 +3831,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3766,7 +3843,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3779,7 +3856,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -3804,7 +3881,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3816,7 +3893,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3829,7 +3906,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 type PutRegistryRequest struct {
@@ -3844,7 +3921,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3856,7 +3933,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3869,7 +3946,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -3910,7 +3987,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3922,7 +3999,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3935,7 +4012,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -3960,7 +4037,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3972,7 +4049,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3985,7 +4062,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 type CreateTokenRequest struct {
@@ -4001,7 +4078,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4013,7 +4090,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4026,7 +4103,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -4074,7 +4151,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4086,7 +4163,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4099,7 +4176,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -4126,7 +4203,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4138,7 +4215,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4151,7 +4228,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -4178,7 +4255,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4190,7 +4267,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4203,7 +4280,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -4228,7 +4305,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4240,7 +4317,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4253,7 +4330,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 type OpenConsoleRequest struct {
@@ -4264,7 +4341,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4276,7 +4353,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4289,7 +4366,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 type SignInRequest struct {
@@ -4300,7 +4377,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4312,7 +4389,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4325,7 +4402,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 type SignOutRequest struct {
@@ -4336,7 +4413,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4348,7 +4425,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4361,7 +4438,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 type PassReply struct {
@@ -4374,7 +4451,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4386,7 +4463,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4399,7 +4476,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -4424,7 +4501,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4436,7 +4513,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4449,7 +4526,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 type PutPoolRequest struct {
@@ -4462,7 +4539,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4474,7 +4551,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4487,7 +4564,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -4516,7 +4593,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4528,7 +4605,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4541,7 +4618,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -4593,7 +4670,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4605,7 +4682,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4618,7 +4695,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -4736,7 +4813,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4748,7 +4825,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4761,7 +4838,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -4980,7 +5057,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +5069,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +5082,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Open) GetKind() string {
@@ -5130,7 +5207,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5142,7 +5219,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5155,7 +5232,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -5181,7 +5258,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5193,7 +5270,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5206,7 +5283,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -5226,7 +5303,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5315,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5328,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Failure) GetCode() string {
@@ -5312,11 +5389,21 @@ const file_control_proto_rawDesc = "" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\"\\\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"{\n" +
 	"\x14RestoreBackupRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06backup\x18\x02 \x01(\tR\x06backup\x12\x1a\n" +
-	"\bresource\x18\x03 \x01(\tR\bresource\"\x17\n" +
+	"\bresource\x18\x03 \x01(\tR\bresource\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"x\n" +
+	"\rVolumeRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
+	"\x06volume\x18\x02 \x01(\tR\x06volume\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x05R\n" +
+	"generation\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"\x17\n" +
 	"\x15GetBackupStoreRequest\"\xc0\x01\n" +
 	"\x15PutBackupStoreRequest\x12\x1a\n" +
 	"\bendpoint\x18\x01 \x01(\tR\bendpoint\x12\x16\n" +
@@ -5677,7 +5764,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\x8d:\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xe5<\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12;\n" +
 	"\x06Events\x12\x19.slipway.v1.EventsRequest\x1a\x14.slipway.v1.Document0\x01\x12>\n" +
@@ -5692,7 +5779,10 @@ const file_control_proto_rawDesc = "" +
 	"\tResumeApp\x12\x1a.slipway.v1.ServiceRequest\x1a\x14.slipway.v1.Document\x12@\n" +
 	"\x10CancelDeployment\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12B\n" +
 	"\x12ContinueDeployment\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12<\n" +
-	"\vListVolumes\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12A\n" +
+	"\vListVolumes\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12B\n" +
+	"\x11ListVolumeRecords\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12?\n" +
+	"\fGiveUpVolume\x12\x19.slipway.v1.VolumeRequest\x1a\x14.slipway.v1.Document\x12?\n" +
+	"\fRevertVolume\x12\x19.slipway.v1.VolumeRequest\x1a\x14.slipway.v1.Document\x12A\n" +
 	"\vListDeleted\x12\x1b.slipway.v1.ListAppsRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
 	"\vUndeleteApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12<\n" +
 	"\vListDomains\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12=\n" +
@@ -5734,7 +5824,9 @@ const file_control_proto_rawDesc = "" +
 	"\fDeleteBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
 	"\n" +
 	"ReadBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x16.slipway.v1.BuildChunk0\x01\x12D\n" +
-	"\rRestoreBackup\x12 .slipway.v1.RestoreBackupRequest\x1a\x11.slipway.v1.Empty\x12I\n" +
+	"\rRestoreBackup\x12 .slipway.v1.RestoreBackupRequest\x1a\x11.slipway.v1.Empty\x12H\n" +
+	"\x0ePrepareRestore\x12 .slipway.v1.RestoreBackupRequest\x1a\x14.slipway.v1.Document\x12F\n" +
+	"\fStartRestore\x12 .slipway.v1.RestoreBackupRequest\x1a\x14.slipway.v1.Document\x12I\n" +
 	"\x0eGetBackupStore\x12!.slipway.v1.GetBackupStoreRequest\x1a\x14.slipway.v1.Document\x12I\n" +
 	"\x0ePutBackupStore\x12!.slipway.v1.PutBackupStoreRequest\x1a\x14.slipway.v1.Document\x12L\n" +
 	"\x11RemoveBackupStore\x12$.slipway.v1.RemoveBackupStoreRequest\x1a\x11.slipway.v1.Empty\x129\n" +
@@ -5816,7 +5908,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 96)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -5831,328 +5923,339 @@ var file_control_proto_goTypes = []any{
 	(*MoveResourceRequest)(nil),               // 10: slipway.v1.MoveResourceRequest
 	(*ObjectRequest)(nil),                     // 11: slipway.v1.ObjectRequest
 	(*RestoreBackupRequest)(nil),              // 12: slipway.v1.RestoreBackupRequest
-	(*GetBackupStoreRequest)(nil),             // 13: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 14: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 15: slipway.v1.RemoveBackupStoreRequest
-	(*GetAWSRequest)(nil),                     // 16: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 17: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 18: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 19: slipway.v1.ServiceRequest
-	(*SetTimerRequest)(nil),                   // 20: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 21: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 22: slipway.v1.CloneAppRequest
-	(*ExpireAppRequest)(nil),                  // 23: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 24: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 25: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 26: slipway.v1.HasSourceReply
-	(*UploadSourceRequest)(nil),               // 27: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 28: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 29: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 30: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 31: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 32: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 33: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 34: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 35: slipway.v1.SetEnvRequest
-	(*ScaleRequest)(nil),                      // 36: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 37: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 38: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 39: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 40: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 41: slipway.v1.CapacityRequest
-	(*NodeRequest)(nil),                       // 42: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 43: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 44: slipway.v1.ListServersRequest
-	(*PlanUpgradeRequest)(nil),                // 45: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 46: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 47: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 48: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 49: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 50: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 51: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 52: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 53: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 54: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 55: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 56: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 57: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 58: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 59: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 60: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 61: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 62: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 63: slipway.v1.RemoveDNSProviderRequest
-	(*ListDrainsRequest)(nil),                 // 64: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 65: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 66: slipway.v1.DrainRequest
-	(*ListRegistriesRequest)(nil),             // 67: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 68: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 69: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 70: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 71: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 72: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 73: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 74: slipway.v1.RotateJoinTokenRequest
-	(*GetCallerRequest)(nil),                  // 75: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 76: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 77: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 78: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 79: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 80: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 81: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 82: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 83: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 84: slipway.v1.Frame
-	(*Open)(nil),                              // 85: slipway.v1.Open
-	(*Resize)(nil),                            // 86: slipway.v1.Resize
-	(*Exit)(nil),                              // 87: slipway.v1.Exit
-	(*Failure)(nil),                           // 88: slipway.v1.Failure
-	nil,                                       // 89: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 90: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 91: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 92: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 93: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 94: slipway.v1.RunRequest.EnvEntry
+	(*VolumeRequest)(nil),                     // 13: slipway.v1.VolumeRequest
+	(*GetBackupStoreRequest)(nil),             // 14: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 15: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 16: slipway.v1.RemoveBackupStoreRequest
+	(*GetAWSRequest)(nil),                     // 17: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 18: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 19: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 20: slipway.v1.ServiceRequest
+	(*SetTimerRequest)(nil),                   // 21: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 22: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 23: slipway.v1.CloneAppRequest
+	(*ExpireAppRequest)(nil),                  // 24: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 25: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 26: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 27: slipway.v1.HasSourceReply
+	(*UploadSourceRequest)(nil),               // 28: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 29: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 30: slipway.v1.CreateBuildRequest
+	(*BuildChunk)(nil),                        // 31: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 32: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 33: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 34: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 35: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 36: slipway.v1.SetEnvRequest
+	(*ScaleRequest)(nil),                      // 37: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 38: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 39: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 40: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 41: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 42: slipway.v1.CapacityRequest
+	(*NodeRequest)(nil),                       // 43: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 44: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 45: slipway.v1.ListServersRequest
+	(*PlanUpgradeRequest)(nil),                // 46: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 47: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 48: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 49: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 50: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 51: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 52: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 53: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 54: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 55: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 56: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 57: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 58: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 59: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 60: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 61: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 62: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 63: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 64: slipway.v1.RemoveDNSProviderRequest
+	(*ListDrainsRequest)(nil),                 // 65: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 66: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 67: slipway.v1.DrainRequest
+	(*ListRegistriesRequest)(nil),             // 68: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 69: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 70: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 71: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 72: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 73: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 74: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 75: slipway.v1.RotateJoinTokenRequest
+	(*GetCallerRequest)(nil),                  // 76: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 77: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 78: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 79: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 80: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 81: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 82: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 83: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 84: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 85: slipway.v1.Frame
+	(*Open)(nil),                              // 86: slipway.v1.Open
+	(*Resize)(nil),                            // 87: slipway.v1.Resize
+	(*Exit)(nil),                              // 88: slipway.v1.Exit
+	(*Failure)(nil),                           // 89: slipway.v1.Failure
+	nil,                                       // 90: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 91: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 92: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 93: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 94: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 95: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	89,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	90,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	39,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	40,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	91,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	92,  // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	93,  // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	94,  // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	85,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	86,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	87,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	88,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	90,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	91,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	40,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	41,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	92,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	93,  // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	94,  // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	95,  // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	86,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	87,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	88,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	89,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 12: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	5,   // 13: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
 	6,   // 14: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
 	7,   // 15: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
 	7,   // 16: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
 	7,   // 17: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	21,  // 18: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	22,  // 19: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	23,  // 20: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	24,  // 21: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	19,  // 22: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	22,  // 18: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	23,  // 19: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	24,  // 20: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	25,  // 21: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	20,  // 22: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
 	7,   // 23: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 24: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 25: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	6,   // 26: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 27: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 28: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 29: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	9,   // 30: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	7,   // 31: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	8,   // 32: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	25,  // 33: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	27,  // 34: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	29,  // 35: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 36: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	11,  // 37: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	11,  // 38: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	31,  // 39: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	32,  // 40: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 41: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	11,  // 42: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	33,  // 43: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	11,  // 44: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	35,  // 45: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	11,  // 46: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	11,  // 47: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 48: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	11,  // 49: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	11,  // 50: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 51: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	36,  // 52: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	19,  // 53: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 54: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	11,  // 55: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	10,  // 56: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 57: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	11,  // 58: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	11,  // 59: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	11,  // 60: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	11,  // 61: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	12,  // 62: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	13,  // 63: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	14,  // 64: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	15,  // 65: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	16,  // 66: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	17,  // 67: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	18,  // 68: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	7,   // 69: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	20,  // 70: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	11,  // 71: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	82,  // 72: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	11,  // 73: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	11,  // 74: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	83,  // 75: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	84,  // 76: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	11,  // 77: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	19,  // 78: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	37,  // 79: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	38,  // 80: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	41,  // 81: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 82: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	42,  // 83: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	42,  // 84: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	43,  // 85: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	42,  // 86: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	80,  // 87: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	81,  // 88: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	44,  // 89: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	47,  // 90: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	45,  // 91: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	46,  // 92: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	48,  // 93: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	49,  // 94: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	50,  // 95: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	52,  // 96: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	53,  // 97: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	67,  // 98: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	68,  // 99: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	69,  // 100: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	54,  // 101: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	55,  // 102: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	56,  // 103: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	56,  // 104: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	57,  // 105: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	58,  // 106: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	59,  // 107: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	60,  // 108: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	61,  // 109: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	62,  // 110: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	63,  // 111: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	64,  // 112: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	65,  // 113: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	66,  // 114: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	66,  // 115: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	70,  // 116: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	71,  // 117: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	73,  // 118: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	74,  // 119: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	75,  // 120: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	76,  // 121: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	77,  // 122: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	78,  // 123: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 124: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	1,   // 125: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 126: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 127: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 128: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 129: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 130: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	1,   // 131: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 132: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 133: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 134: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 135: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 136: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 137: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 138: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 139: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 140: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 141: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 142: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 143: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 144: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	26,  // 145: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	28,  // 146: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 147: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 148: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 149: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	30,  // 150: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 151: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	84,  // 152: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 153: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 154: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 155: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	34,  // 156: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 157: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 158: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 159: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 160: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 161: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 162: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 163: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 164: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 165: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 166: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 167: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 168: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 169: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 170: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 171: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 172: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	30,  // 173: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 174: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 175: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 176: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 177: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	1,   // 178: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 179: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 180: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 181: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 182: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 183: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 184: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 185: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 186: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 187: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	84,  // 188: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 189: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 190: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 191: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 192: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 193: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 194: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 195: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 196: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 197: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 198: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 199: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 200: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 201: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 202: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 203: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 204: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	2,   // 205: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 206: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	51,  // 207: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 208: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 209: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 210: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 211: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 212: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 213: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 214: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 215: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 216: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 217: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 218: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 219: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 220: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 221: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 222: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 223: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	2,   // 224: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 225: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 226: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 227: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	2,   // 228: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	72,  // 229: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 230: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	72,  // 231: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 232: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	79,  // 233: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	79,  // 234: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 235: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	124, // [124:236] is the sub-list for method output_type
-	12,  // [12:124] is the sub-list for method input_type
+	7,   // 26: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	13,  // 27: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	13,  // 28: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	6,   // 29: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 30: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 31: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 32: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	9,   // 33: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	7,   // 34: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	8,   // 35: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	26,  // 36: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	28,  // 37: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	30,  // 38: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 39: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	11,  // 40: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	11,  // 41: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	32,  // 42: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	33,  // 43: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 44: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	11,  // 45: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	34,  // 46: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	11,  // 47: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	36,  // 48: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	11,  // 49: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	11,  // 50: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 51: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	11,  // 52: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	11,  // 53: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 54: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	37,  // 55: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	20,  // 56: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 57: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	11,  // 58: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	10,  // 59: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 60: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	11,  // 61: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	11,  // 62: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	11,  // 63: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	11,  // 64: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	12,  // 65: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	12,  // 66: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	12,  // 67: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	14,  // 68: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	15,  // 69: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	16,  // 70: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	17,  // 71: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	18,  // 72: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	19,  // 73: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	7,   // 74: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	21,  // 75: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	11,  // 76: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	83,  // 77: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	11,  // 78: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	11,  // 79: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	84,  // 80: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	85,  // 81: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	11,  // 82: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	20,  // 83: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	38,  // 84: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	39,  // 85: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	42,  // 86: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 87: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	43,  // 88: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	43,  // 89: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	44,  // 90: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	43,  // 91: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	81,  // 92: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	82,  // 93: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	45,  // 94: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	48,  // 95: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	46,  // 96: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	47,  // 97: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	49,  // 98: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	50,  // 99: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	51,  // 100: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	53,  // 101: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	54,  // 102: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	68,  // 103: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	69,  // 104: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	70,  // 105: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	55,  // 106: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	56,  // 107: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	57,  // 108: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	57,  // 109: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	58,  // 110: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	59,  // 111: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	60,  // 112: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	61,  // 113: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	62,  // 114: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	63,  // 115: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	64,  // 116: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	65,  // 117: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	66,  // 118: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	67,  // 119: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	67,  // 120: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	71,  // 121: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	72,  // 122: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	74,  // 123: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	75,  // 124: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	76,  // 125: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	77,  // 126: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	78,  // 127: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	79,  // 128: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 129: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	1,   // 130: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 131: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 132: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 133: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 134: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 135: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	1,   // 136: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 137: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 138: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 139: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 140: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 141: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 142: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 143: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 144: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 145: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	2,   // 146: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 147: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 148: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 149: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 150: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 151: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 152: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	27,  // 153: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	29,  // 154: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 155: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 156: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 157: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	31,  // 158: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 159: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	85,  // 160: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 161: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 162: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 163: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	35,  // 164: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 165: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 166: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 167: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 168: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 169: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 170: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 171: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 172: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 173: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 174: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 175: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 176: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 177: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 178: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 179: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 180: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	31,  // 181: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 182: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 183: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 184: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 185: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 186: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 187: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	1,   // 188: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 189: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 190: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 191: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 192: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 193: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 194: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 195: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 196: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 197: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	85,  // 198: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 199: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 200: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 201: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 202: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 203: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 204: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 205: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 206: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 207: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 208: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 209: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 210: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 211: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 212: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 213: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 214: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	2,   // 215: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 216: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	52,  // 217: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 218: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 219: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 220: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 221: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 222: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 223: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 224: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 225: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 226: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 227: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 228: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 229: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 230: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 231: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 232: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 233: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	2,   // 234: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 235: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 236: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 237: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	2,   // 238: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	73,  // 239: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 240: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	73,  // 241: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 242: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	80,  // 243: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	80,  // 244: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 245: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	129, // [129:246] is the sub-list for method output_type
+	12,  // [12:129] is the sub-list for method input_type
 	12,  // [12:12] is the sub-list for extension type_name
 	12,  // [12:12] is the sub-list for extension extendee
 	0,   // [0:12] is the sub-list for field type_name
@@ -6163,16 +6266,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[36].OneofWrappers = []any{}
-	file_control_proto_msgTypes[38].OneofWrappers = []any{
+	file_control_proto_msgTypes[37].OneofWrappers = []any{}
+	file_control_proto_msgTypes[39].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[43].OneofWrappers = []any{}
-	file_control_proto_msgTypes[84].OneofWrappers = []any{
+	file_control_proto_msgTypes[44].OneofWrappers = []any{}
+	file_control_proto_msgTypes[85].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -6192,7 +6295,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   95,
+			NumMessages:   96,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -39,6 +39,9 @@ const (
 	Control_CancelDeployment_FullMethodName           = "/slipway.v1.Control/CancelDeployment"
 	Control_ContinueDeployment_FullMethodName         = "/slipway.v1.Control/ContinueDeployment"
 	Control_ListVolumes_FullMethodName                = "/slipway.v1.Control/ListVolumes"
+	Control_ListVolumeRecords_FullMethodName          = "/slipway.v1.Control/ListVolumeRecords"
+	Control_GiveUpVolume_FullMethodName               = "/slipway.v1.Control/GiveUpVolume"
+	Control_RevertVolume_FullMethodName               = "/slipway.v1.Control/RevertVolume"
 	Control_ListDeleted_FullMethodName                = "/slipway.v1.Control/ListDeleted"
 	Control_UndeleteApp_FullMethodName                = "/slipway.v1.Control/UndeleteApp"
 	Control_ListDomains_FullMethodName                = "/slipway.v1.Control/ListDomains"
@@ -76,6 +79,8 @@ const (
 	Control_DeleteBackup_FullMethodName               = "/slipway.v1.Control/DeleteBackup"
 	Control_ReadBackup_FullMethodName                 = "/slipway.v1.Control/ReadBackup"
 	Control_RestoreBackup_FullMethodName              = "/slipway.v1.Control/RestoreBackup"
+	Control_PrepareRestore_FullMethodName             = "/slipway.v1.Control/PrepareRestore"
+	Control_StartRestore_FullMethodName               = "/slipway.v1.Control/StartRestore"
 	Control_GetBackupStore_FullMethodName             = "/slipway.v1.Control/GetBackupStore"
 	Control_PutBackupStore_FullMethodName             = "/slipway.v1.Control/PutBackupStore"
 	Control_RemoveBackupStore_FullMethodName          = "/slipway.v1.Control/RemoveBackupStore"
@@ -159,6 +164,9 @@ type ControlClient interface {
 	CancelDeployment(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ContinueDeployment(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ListVolumes(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
+	ListVolumeRecords(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
+	GiveUpVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
+	RevertVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDeleted(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
 	UndeleteApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDomains(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -208,6 +216,8 @@ type ControlClient interface {
 	DeleteBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Empty, error)
 	ReadBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BuildChunk], error)
 	RestoreBackup(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Empty, error)
+	PrepareRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error)
+	StartRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error)
 	GetBackupStore(ctx context.Context, in *GetBackupStoreRequest, opts ...grpc.CallOption) (*Document, error)
 	// PutBackupStore has the rack keep backups in a bucket as well. It writes to it first, and reads that back.
 	PutBackupStore(ctx context.Context, in *PutBackupStoreRequest, opts ...grpc.CallOption) (*Document, error)
@@ -454,6 +464,36 @@ func (c *controlClient) ListVolumes(ctx context.Context, in *AppRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
 	err := c.cc.Invoke(ctx, Control_ListVolumes_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListVolumeRecords(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListVolumeRecords_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GiveUpVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GiveUpVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RevertVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_RevertVolume_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -866,6 +906,26 @@ func (c *controlClient) RestoreBackup(ctx context.Context, in *RestoreBackupRequ
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Empty)
 	err := c.cc.Invoke(ctx, Control_RestoreBackup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PrepareRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PrepareRestore_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) StartRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_StartRestore_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1517,6 +1577,9 @@ type ControlServer interface {
 	CancelDeployment(context.Context, *AppRequest) (*Document, error)
 	ContinueDeployment(context.Context, *AppRequest) (*Document, error)
 	ListVolumes(context.Context, *AppRequest) (*Documents, error)
+	ListVolumeRecords(context.Context, *AppRequest) (*Documents, error)
+	GiveUpVolume(context.Context, *VolumeRequest) (*Document, error)
+	RevertVolume(context.Context, *VolumeRequest) (*Document, error)
 	ListDeleted(context.Context, *ListAppsRequest) (*Documents, error)
 	UndeleteApp(context.Context, *AppRequest) (*Document, error)
 	ListDomains(context.Context, *AppRequest) (*Documents, error)
@@ -1566,6 +1629,8 @@ type ControlServer interface {
 	DeleteBackup(context.Context, *ObjectRequest) (*Empty, error)
 	ReadBackup(*ObjectRequest, grpc.ServerStreamingServer[BuildChunk]) error
 	RestoreBackup(context.Context, *RestoreBackupRequest) (*Empty, error)
+	PrepareRestore(context.Context, *RestoreBackupRequest) (*Document, error)
+	StartRestore(context.Context, *RestoreBackupRequest) (*Document, error)
 	GetBackupStore(context.Context, *GetBackupStoreRequest) (*Document, error)
 	// PutBackupStore has the rack keep backups in a bucket as well. It writes to it first, and reads that back.
 	PutBackupStore(context.Context, *PutBackupStoreRequest) (*Document, error)
@@ -1711,6 +1776,15 @@ func (UnimplementedControlServer) ContinueDeployment(context.Context, *AppReques
 func (UnimplementedControlServer) ListVolumes(context.Context, *AppRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListVolumes not implemented")
 }
+func (UnimplementedControlServer) ListVolumeRecords(context.Context, *AppRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListVolumeRecords not implemented")
+}
+func (UnimplementedControlServer) GiveUpVolume(context.Context, *VolumeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GiveUpVolume not implemented")
+}
+func (UnimplementedControlServer) RevertVolume(context.Context, *VolumeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevertVolume not implemented")
+}
 func (UnimplementedControlServer) ListDeleted(context.Context, *ListAppsRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeleted not implemented")
 }
@@ -1821,6 +1895,12 @@ func (UnimplementedControlServer) ReadBackup(*ObjectRequest, grpc.ServerStreamin
 }
 func (UnimplementedControlServer) RestoreBackup(context.Context, *RestoreBackupRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method RestoreBackup not implemented")
+}
+func (UnimplementedControlServer) PrepareRestore(context.Context, *RestoreBackupRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PrepareRestore not implemented")
+}
+func (UnimplementedControlServer) StartRestore(context.Context, *RestoreBackupRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method StartRestore not implemented")
 }
 func (UnimplementedControlServer) GetBackupStore(context.Context, *GetBackupStoreRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetBackupStore not implemented")
@@ -2267,6 +2347,60 @@ func _Control_ListVolumes_Handler(srv interface{}, ctx context.Context, dec func
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).ListVolumes(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListVolumeRecords_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListVolumeRecords(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListVolumeRecords_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListVolumeRecords(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GiveUpVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GiveUpVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GiveUpVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GiveUpVolume(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RevertVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RevertVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RevertVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RevertVolume(ctx, req.(*VolumeRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -2883,6 +3017,42 @@ func _Control_RestoreBackup_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).RestoreBackup(ctx, req.(*RestoreBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PrepareRestore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestoreBackupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PrepareRestore(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PrepareRestore_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PrepareRestore(ctx, req.(*RestoreBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_StartRestore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestoreBackupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).StartRestore(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_StartRestore_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).StartRestore(ctx, req.(*RestoreBackupRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -4016,6 +4186,18 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Control_ListVolumes_Handler,
 		},
 		{
+			MethodName: "ListVolumeRecords",
+			Handler:    _Control_ListVolumeRecords_Handler,
+		},
+		{
+			MethodName: "GiveUpVolume",
+			Handler:    _Control_GiveUpVolume_Handler,
+		},
+		{
+			MethodName: "RevertVolume",
+			Handler:    _Control_RevertVolume_Handler,
+		},
+		{
 			MethodName: "ListDeleted",
 			Handler:    _Control_ListDeleted_Handler,
 		},
@@ -4138,6 +4320,14 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RestoreBackup",
 			Handler:    _Control_RestoreBackup_Handler,
+		},
+		{
+			MethodName: "PrepareRestore",
+			Handler:    _Control_PrepareRestore_Handler,
+		},
+		{
+			MethodName: "StartRestore",
+			Handler:    _Control_StartRestore_Handler,
 		},
 		{
 			MethodName: "GetBackupStore",

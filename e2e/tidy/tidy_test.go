@@ -203,7 +203,7 @@ var may = []struct {
 	{"agent/fingerprint", []string{"api"}},
 	{"agent/scrape", []string{"api", "durable/history"}},
 	{"agent/meter", []string{"api", "runtime"}},
-	{"agent/containers", []string{"api", "runtime"}},
+	{"agent/containers", []string{"api", "durable", "runtime"}},
 	{"agent/tables", []string{"api", "api/pb"}},
 	{"agent", []string{"api", "api/pb", "durable/history", "runtime", "runtime/logfmt", "agent/*"}},
 	{"cmd/slipway/dotenv", nil},

@@ -266,7 +266,7 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 	case PurgeApp:
 		return c.purgeApp(cmd)
 	}
-	return c.applyToEdge(cmd)
+	return c.applyToVolumes(cmd)
 }
 
 // configureRack stores the settings of the rack.

@@ -102,6 +102,7 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 		next.Ready = false
 	}
 	c.ReplaceProcess(p, &next)
+	c.noteVolumes(&p.Observed, &next)
 	switch {
 	case c.unheard:
 	case p.Observed.State != status.State:
@@ -225,6 +226,7 @@ func sortedKeys[V any](m map[api.ServiceKey]V) []api.ServiceKey {
 type placing struct {
 	api.Group
 	live view.Copies
+	kept bool // they have volumes
 }
 
 // placeGroup stores the copies of a group that are still valid.
@@ -239,6 +241,7 @@ func (c *change) placeGroup(g *api.Group) {
 			}
 		}
 	}
+	_, shared.kept = c.volumeSpec(&api.Process{Kind: api.KindService, Release: g.Release, Service: g.Key.Service})
 	c.expectEvents(len(g.Copies))
 	c.Changes.Expect(len(g.Copies))
 	for i := range g.Copies {
@@ -287,6 +290,11 @@ func (c *change) placeCopy(g *placing, cp *api.Copy) string {
 		Slot: cp.Slot, Node: n.ID, Ask: g.Ask, Grant: cp.Grant, Attempt: cp.Attempt, Cause: cp.Cause, Created: c.At,
 		Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
 	}
+	if g.kept {
+		if reason := c.placeOnVolumes(p); reason != "" {
+			return reason
+		}
+	}
 	c.SaveCopy(&g.live, p)
 	if !c.unheard {
 		c.Event("process.assigned", p.App, string(p.ID), "node "+n.Name+": "+p.Cause)
@@ -310,6 +318,9 @@ func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) 
 		return reason
 	}
 	p.Node, p.Grant, p.Waiting = n.ID, grant, ""
+	if reason := c.placeOnVolumes(&p); reason != "" {
+		return reason
+	}
 	p.Observed = api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown}
 	c.SaveProcess(p)
 	c.Event("process.assigned", p.App, string(p.ID), "node "+n.Name+": "+p.Cause)

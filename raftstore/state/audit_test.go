@@ -24,6 +24,7 @@ var byMachines = []Command{
 	RegisterNode{}, UpdateProcesses{}, AckRoutes{}, ApplyPlan{}, SetWant{}, UpdateDeployment{}, SetRoutes{}, ChangeRoutes{}, SetReady{}, SetDesired{},
 	SetNodeStatus{}, StartBuild{}, Autoscale{}, Reap{}, PurgeApp{}, PutServer{}, PutHolding{}, RunTimer{}, PurgeService{},
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},
+	GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{}, // see volume_test.go
 }
 
 // byUsers are all the others, each so that it changes something after those before it.

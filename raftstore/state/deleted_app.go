@@ -21,7 +21,7 @@ type UndeleteApp struct {
 	Deployment api.DeploymentID
 }
 
-// PurgeApp removes a deleted app for good, with its records. A process for each of its VolumeProcesses tells a node
+// PurgeApp removes a deleted app for good, with its records. A process for each of its Directories tells a node
 // to remove the volumes.
 type PurgeApp struct {
 	ID        string
@@ -71,11 +71,11 @@ func (c *change) volumeDirFor(app api.AppName) string {
 }
 
 // keepDeletedApp keeps what is needed to restore a deleted app.
-func (c *change) keepDeletedApp(a *api.App) {
+func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 	if c.Format() < view.FormatUndelete {
 		return
 	}
-	d := DeletedApp{ID: fmt.Sprintf("%s.%d", a.Name, c.Index()), App: *a, Deleted: c.At}
+	d := DeletedApp{ID: fmt.Sprintf("%s.%d", a.Name, c.Index()), App: *a, Deleted: c.At, Volumes: volumes}
 	builds := map[api.BuildID]bool{}
 	for r := range c.Releases(a.Name) {
 		if len(d.Releases) < deletedAppReleases || r.ID == a.Release {
@@ -94,13 +94,8 @@ func (c *change) keepDeletedApp(a *api.App) {
 	for s := range c.Services(a.Name) {
 		d.Services = append(d.Services, *s)
 	}
-	for _, p := range c.VolumeProcesses(a.Name) {
-		d.VolumeProcesses = append(d.VolumeProcesses, *p)
-		if !slices.ContainsFunc(d.Releases, func(r api.Release) bool { return r.ID == p.Release }) {
-			if r, ok := c.Release(p.Release); ok { // it says that there are volumes
-				d.Releases = append(d.Releases, *r)
-			}
-		}
+	if c.Format() < FormatVolumes {
+		c.keepVolumeProcesses(&d)
 	}
 	for _, b := range c.Backups(a.Name, "") {
 		if b.Status.Kept() {
@@ -108,6 +103,18 @@ func (c *change) keepDeletedApp(a *api.App) {
 		}
 	}
 	c.SaveDeletedApp(d)
+}
+
+// keepVolumeProcesses keeps what tells where the volumes of a deleted app are, while they have no records.
+func (c *change) keepVolumeProcesses(d *DeletedApp) {
+	for _, p := range c.VolumeProcesses(d.App.Name) {
+		d.VolumeProcesses = append(d.VolumeProcesses, *p)
+		if !slices.ContainsFunc(d.Releases, func(r api.Release) bool { return r.ID == p.Release }) {
+			if r, ok := c.Release(p.Release); ok { // it says that there are volumes
+				d.Releases = append(d.Releases, *r)
+			}
+		}
+	}
 }
 
 func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
@@ -145,6 +152,13 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	for _, b := range d.Backups {
 		c.SaveBackup(b)
 	}
+	for _, r := range d.Volumes {
+		c.SaveVolume(*r)
+	}
+	if c.Format() >= FormatVolumes {
+		c.adoptVolumes(a.Name) // if it was deleted before that format
+		backups.NoteLimits(&c.Change, &a)
+	}
 	c.settleApp(a.Name)
 	c.Event("app.undeleted", a.Name, string(a.Name), "")
 	if a.Release == "" {
@@ -156,11 +170,8 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 
 func (c *change) purgeApp(cmd PurgeApp) *api.Error {
 	d, ok := c.DeletedApp(cmd.ID)
-	if !ok || len(cmd.Processes) != len(d.VolumeProcesses) {
+	if !ok || !c.purgeAll(cmd.Processes, d.Directories(), "app "+string(d.App.Name)+" was deleted") {
 		return api.NotFound("deleted app", cmd.ID, nil)
-	}
-	for i, p := range d.VolumeProcesses {
-		c.purge(cmd.Processes[i], VolumeDir(&d.App)+"/"+string(p.Service), p.Node, "app "+string(d.App.Name)+" was deleted")
 	}
 	for i := range d.Backups {
 		backups.Leave(&c.Change, &d.Backups[i])

@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/managed"
 	"slipway/raftstore/passes"
+	"slipway/raftstore/state/backups"
 	"slipway/raftstore/state/view"
 )
 
@@ -35,7 +36,7 @@ const (
 	// short form for what nodes report.
 	FormatManaged, FormatCopies, FormatNotes, FormatReports = 8, 9, 10, 11
 	// FormatVolumes is the first format in which volumes have an identity and generations.
-	FormatVolumes = 12
+	FormatVolumes = view.FormatVolumes
 )
 
 // Later returns the commands that were added after the first format, by format.
@@ -58,6 +59,7 @@ func Later() map[uint32][]Command {
 		FormatNotes:   {NoteEnd{}, NoteSession{}, managed.PutValues{}, managed.SetTargets{}, managed.NoteTargets{}},
 		FormatVolumes: {
 			ReportDisk{}, RefuseTwin{},
+			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},
 		},
 	}
 	maps.Copy(later, upcoming())
@@ -86,6 +88,12 @@ func (c *change) raiseFormat(cmd RaiseFormat) *api.Error {
 	before := c.Format()
 	if c.SaveFormat(cmd.To); before < view.FormatHosts {
 		c.assignHosts()
+	}
+	if before < FormatVolumes && cmd.To >= FormatVolumes {
+		for a := range c.Apps() {
+			c.adoptVolumes(a.Name)
+			backups.NoteLimits(&c.Change, a)
+		}
 	}
 	return nil
 }

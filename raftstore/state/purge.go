@@ -5,10 +5,11 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state/backups"
+	"slipway/raftstore/state/view"
 )
 
 // PurgeService removes the volumes of a service that is no longer in any current release. It creates a process for
-// each node that has some.
+// each of their Directories.
 type PurgeService struct {
 	Key       api.ServiceKey
 	Processes []api.ProcessID
@@ -30,13 +31,13 @@ func (c *change) purgeService(cmd PurgeService) *api.Error {
 	if wanted || s != nil && len(s.Want) > 0 {
 		return api.Errorf(api.CodeConflict, "%s is in use", cmd.Key)
 	}
-	keepers := c.VolumeProcessesOf(cmd.Key)
-	if len(keepers) == 0 || len(keepers) != len(cmd.Processes) {
+	records := c.VolumesOf(cmd.Key)
+	if len(records) == 0 ||
+		!c.purgeAll(cmd.Processes, Directories(records), "the data of "+cmd.Key.String()+" were deleted") {
 		return api.NotFound("volume of service", string(cmd.Key.Service), nil)
 	}
-	for i, p := range keepers {
-		c.purge(cmd.Processes[i], VolumeDir(&a)+"/"+string(p.Service), p.Node,
-			"the data of "+cmd.Key.String()+" were deleted")
+	for _, r := range c.RecordedVolumes(cmd.Key) {
+		c.EraseVolume(r)
 	}
 	for _, p := range slices.Collect(c.ProcessesOf(cmd.Key)) {
 		c.EraseProcess(p) // the next copy may run on any node
@@ -46,6 +47,17 @@ func (c *change) purgeService(cmd PurgeService) *api.Error {
 	}
 	c.Event("service.purged", a.Name, cmd.Key.String(), "")
 	return nil
+}
+
+// purgeAll removes directories, each with one of the processes. It returns false if their numbers differ.
+func (c *change) purgeAll(processes []api.ProcessID, dirs []view.Directory, cause string) bool {
+	if len(processes) != len(dirs) {
+		return false
+	}
+	for i, d := range dirs {
+		c.purge(processes[i], d.Path, d.Node, cause)
+	}
+	return true
 }
 
 // purge tells a node to remove a directory of volumes. If the node is gone, so is its disk.
@@ -60,14 +72,15 @@ func (c *change) purge(id api.ProcessID, dir string, node api.NodeID, cause stri
 }
 
 // checkPurged refuses services whose old directory a node still has to remove, because the new data would be removed
-// with it.
+// with it. A service whose volumes have a record has moved on to another generation.
 func (c *change) checkPurged(a *api.App, services []api.ServiceSpec) *api.Error {
 	for p := range c.ProcessesOf(api.ServiceKey{}) {
 		if p.Run == nil || p.Run.Purge == "" {
 			continue
 		}
 		for i := range services {
-			if p.Run.Purge == VolumeDir(a)+"/"+string(services[i].Name) {
+			if p.Run.Purge == VolumeDir(a)+"/"+string(services[i].Name) &&
+				len(c.RecordedVolumes(api.ServiceKey{App: a.Name, Service: services[i].Name})) == 0 {
 				return api.Errorf(api.CodeConflict,
 					"node %s has not removed the old data of %s yet; deploy again when it has, or give the resource another name",
 					p.Node, services[i].Name)

@@ -84,7 +84,7 @@ func (c *change) removeApp(name api.AppName) {
 			return
 		}
 	}
-	c.keepDeletedApp(a)
+	c.keepDeletedApp(a, c.takeVolumes(name))
 	for _, p := range slices.Collect(c.ProcessesOfApp(name)) {
 		c.EraseProcess(p)
 	}

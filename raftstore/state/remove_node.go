@@ -22,6 +22,7 @@ func (c *change) removeNode(cmd RemoveNode) *api.Error {
 	for _, p := range slices.Collect(c.ProcessesOn(n.ID)) {
 		c.endPurge(p)
 	}
+	c.leaveVolumes(&n)
 	c.EraseNode(&n)
 	c.Remember(string(n.ID), n.Name)
 	return nil

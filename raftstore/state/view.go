@@ -37,3 +37,6 @@ func VolumeDir(a *api.App) string { return view.VolumeDir(a) }
 
 // KeptVolumes lists the directories of the volumes that outlive a copy of a service.
 func KeptVolumes(spec *api.ServiceSpec, slot int) []string { return view.KeptVolumes(spec, slot) }
+
+// Directories returns where the data of volumes are, with all their generations.
+func Directories(records []*api.VolumeRecord) []view.Directory { return view.Directories(records) }

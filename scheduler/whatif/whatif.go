@@ -102,6 +102,9 @@ func (w *question) lose(id api.NodeID, remove bool) (string, error) {
 		w.o.nodes[id] = nil
 	}
 	for p := range w.o.State.ProcessesOn(id) {
+		if spec, ok := w.o.Spec(p.Release, p.Service); ok && !remove && p.Kind == api.KindService && spec.Pinned() {
+			continue // a drain leaves it where its volumes are
+		}
 		w.o.end(p, state, api.DesiredStop, "its node goes")
 		if p.Kind == api.KindService {
 			w.keys[p.Key()] = true

@@ -144,6 +144,12 @@ func runRules() map[string]rule {
 		control + "DeleteBackup":   admin,
 		control + "ReadBackup":     deploy,
 		control + "RestoreBackup":  deploy,
+		control + "PrepareRestore": deploy,
+		control + "StartRestore":   deploy,
+
+		control + "ListVolumeRecords": read,
+		control + "GiveUpVolume":      deploy,
+		control + "RevertVolume":      deploy,
 
 		control + "GetBackupStore":    admin,
 		control + "PutBackupStore":    admin,

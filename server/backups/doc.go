@@ -12,6 +12,9 @@
 // read back. It is read from there if no server has it. When the state forgets a backup, it records the archive as a
 // leftover until it is removed from the bucket.
 //
+// A restore starts a separate database on a new generation of the volume, on any node, loads the dump into it and shuts
+// it down. Only then does the state switch to that generation. If the leader changes before, the restore fails.
+//
 // Runner is the only loop, and runs on the leader. It has no state of its own: a new leader starts unfinished backups
 // again. Memory use does not depend on the size of a database.
 package backups

@@ -21,21 +21,26 @@ func (r *Runner) Copy(ctx context.Context, b *api.Backup, w io.Writer) error {
 	return nil
 }
 
-// Restore loads a backup into a resource, and replaces the data there.
+// Restore loads a backup into a resource that runs, and replaces the data there. It is for racks whose volumes have no
+// generations.
 func (r *Runner) Restore(ctx context.Context, b *api.Backup, into api.ServiceKey) error {
 	p, err := running(r.cfg.Store.View(), into)
 	if err != nil {
 		return err
 	}
-	if tools := manifest.ToolsOf(b.Type); tools.Replace != "" {
-		err = r.load(ctx, b, p, tools.Replace)
-	} else {
-		err = r.follow(ctx, b, p, tools)
-	}
-	if err != nil {
+	if err := r.replace(ctx, b, p); err != nil {
 		return fmt.Errorf("load backup %s into %s: %w", b.ID, into.Service.Resource(), err)
 	}
 	return nil
+}
+
+// replace replaces the data of the database in a process with those of a backup.
+func (r *Runner) replace(ctx context.Context, b *api.Backup, p *api.Process) error {
+	tools := manifest.ToolsOf(b.Type)
+	if tools.Replace == "" {
+		return r.follow(ctx, b, p, tools)
+	}
+	return r.load(ctx, b, p, tools.Replace)
 }
 
 func (r *Runner) load(ctx context.Context, b *api.Backup, p *api.Process, script string) error {

@@ -81,11 +81,12 @@ const concurrentMax = 2
 // putAgain is the wait before a result is recorded again after an error.
 const putAgain = time.Second
 
-// Run makes and verifies the backups that the state asks for, until ctx ends.
+// Run makes, verifies and restores the backups that the state asks for, until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { r.runBucketSync(ctx) })
+	tasks.Go(func() { r.runRestores(ctx) })
 	turns := make(chan struct{}, concurrentMax)
 	for v := r.cfg.Store.View(); ; {
 		for b := range v.BackupsOpen() {

@@ -23,12 +23,12 @@ func (r *restores) Restore(context.Context, *api.Backup, api.ServiceKey) error {
 	return nil
 }
 
-// TestARestoreNeedsAnotherBackup: a restore replaces the current data, so there must be another, recent backup that has
-// them.
+// TestARestoreNeedsAnotherBackup: before volumes have generations, a restore replaces the current data, so there must be
+// another, recent backup that has them.
 func TestARestoreNeedsAnotherBackup(t *testing.T) {
 	done := &restores{}
 	r, s := newRacingStore(t, func(cfg *control.Config) { cfg.Backups = done })
-	r.apply(state.RaiseFormat{To: state.FormatNewest})
+	r.apply(state.RaiseFormat{To: state.FormatVolumes - 1})
 	r.addFinishedBuild("shop", "B-db", "resources: {database: {type: postgres}}\nservices: {web: {image: x}}", "web", "resource-database")
 	if b := r.runFinisher(s, "B-db"); b.Status != api.BuildComplete {
 		t.Fatal(b.Failure)

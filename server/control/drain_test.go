@@ -80,6 +80,8 @@ func TestPlanDrain(t *testing.T) {
 	data := pace("data", 100, 200)
 	data.Volumes = []api.Volume{{Name: "db", Path: "/data"}}
 	f.run(data, "n1")
+	data.Name, data.Resource, data.Singleton = "db", "postgres", true
+	f.run(data, "n1")
 	big := pace("big", 100, 200)
 	big.Scale.Ask = api.Amount{CPU: 100, Memory: 2 * api.GiB}
 	f.run(big, "n1", "n2", "n3")
@@ -109,7 +111,8 @@ func TestPlanDrain(t *testing.T) {
 	}
 	want := []string{
 		"big1 nowhere, downtime false 0s: it keeps running here until another node has room; 1 waiting: not enough memory on 2 nodes (needs 2 GiB, largest free 1.7 GiB); 1 node is draining",
-		"data1 nowhere, downtime false 0s: its volume is on this node; it keeps running here until you stop it; 1 waiting: its volume is on node n1: 1 node is draining",
+		"data1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; ",
+		"db1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; ",
 		"first1 elsewhere, downtime false 0s: ; ",
 		"going1 nowhere, downtime false 0s: it is already stopping; ",
 		"last1 elsewhere, downtime true 14s: deployment.minimum allows it to stop before its replacement starts, and there is no other copy; ",

@@ -94,7 +94,8 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 			a.Spec.Grace = verifyGrace
 		}
 	}
-	return a, nil
+	err = addGeneration(v, p, &a)
+	return a, err
 }
 
 // ownName returns the name by which clients reach a service. Health checks send it, so that the app knows the host.

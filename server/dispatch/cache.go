@@ -116,8 +116,8 @@ func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secre
 	if err != nil {
 		return nil, err
 	}
-	if a.Env["PROCESS"] != string(p.ID) || a.Spec.Stateful() {
-		return nil, nil // the app sets PROCESS itself, or each copy gets its number
+	if a.Env["PROCESS"] != string(p.ID) || a.Spec.Stateful() || a.VolumeState != nil {
+		return nil, nil // the app sets PROCESS itself, or each copy gets its number or its generation of volumes
 	}
 	if d.kept == nil {
 		d.kept = map[templateKey]*template{}

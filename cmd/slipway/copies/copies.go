@@ -33,8 +33,9 @@ func (s CLI) cloneCommand() *cobra.Command {
 		Use: "clone APP --name NEW", Names: shell.AppNames, Short: "Copy an app, for example to review a change",
 		Args: shell.Between(1, 1),
 		Long: "Create an app with the environment, the scale and the active release of another one, and deploy it.\n" +
-			"Its databases are new and empty; --with-data copies the data into them. Host names stay with the other\n" +
-			"app, and timers are suspended. With --expires, the rack deletes the copy when its time is over.",
+			"Its databases are new and empty; --with-data copies the data into them. Its volumes start empty. Host\n" +
+			"names stay with the other app, and timers are suspended. With --expires, the rack deletes the copy when\n" +
+			"its time is over.",
 		Example: "  slipway apps clone shop --name shop-pr-12 --expires 3d\n" +
 			"  slipway apps clone shop --name shop-test --with-data",
 		Run: func(ctx context.Context, args []string) error {
@@ -142,6 +143,7 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.App
 			return err
 		}
 	}
+	s.NoteVolumes(ctx, rack, origin, "A copy does not get the files in volumes")
 	return s.sayWhatStays(ctx, rack, services, app)
 }
 

@@ -51,13 +51,7 @@ func (s CLI) nodesCommand() *cobra.Command {
 				return s.updateNode(ctx, "Moving", args[0], client.NodeChange{Pool: &pool})
 			},
 		}),
-		s.NewCommand(shell.Command{
-			Use: "remove NODE", Names: shell.NodeNames, Short: "Remove a node that is down or empty", Args: shell.Between(1, 1),
-			Long: "Remove a node that is down or empty. The command does not ask for confirmation. The agent of the\n" +
-				"node cannot connect any more; to join the machine again, empty its data directory first.",
-			Example: "  slipway nodes remove n3",
-			Run:     func(ctx context.Context, args []string) error { return s.removeNode(ctx, args[0]) },
-		}),
+		s.removeNodeCommand(),
 	)
 	return c
 }
@@ -188,7 +182,8 @@ func (s CLI) nodeInfo(ctx context.Context, node string) error {
 			"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, total.CPU),
 			"Memory", fmt.Sprintf("%s of %s reserved", info.Used.Memory, total.Memory),
 			"Disk", fmt.Sprintf("%s of %s reserved", info.Used.Disk, total.Disk), "Space", diskUse(n), "Twins", s.twins(n),
-			"Devices", strings.Join(devices(n.Devices), ", "), "Attributes", strings.Join(pairs(n.Attributes), "\n"))
+			"Devices", strings.Join(devices(n.Devices), ", "), "Data", strings.Join(allData(info.Volumes), "\n"),
+			"Attributes", strings.Join(pairs(n.Attributes), "\n"))
 		if err != nil || len(info.Processes) == 0 {
 			return err
 		}
@@ -239,16 +234,4 @@ func (s CLI) updateNode(ctx context.Context, doing, node string, ch client.NodeC
 		return err
 	}
 	return s.Print(n, shell.Nothing)
-}
-
-func (s CLI) removeNode(ctx context.Context, node string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step("Removing node "+shell.OneLine(node), func() (string, error) { return "", rack.RemoveNode(ctx, node) })
-	if err != nil {
-		return err
-	}
-	return s.Print(map[string]any{"node": node, "removed": true}, shell.Nothing)
 }

@@ -29,15 +29,16 @@ func (s CLI) drainCommand() *cobra.Command {
 		Short: "Move the processes of a node to other nodes", Args: shell.Between(1, 1),
 		Long: "Move the processes of a node to other nodes. As in a deployment, deployment.minimum and maximum\n" +
 			"apply. The command first shows what happens to each process, and asks. One-offs and builds run to\n" +
-			"their end. The command ends when the node is empty; if you interrupt it, the drain continues. The\n" +
-			"node gets no new processes until you run: slipway nodes uncordon",
+			"their end. Databases and services with volumes cannot move, and keep running. The command ends when\n" +
+			"all others have left; if you interrupt it, the drain continues. The node gets no new processes until\n" +
+			"you run: slipway nodes uncordon",
 		Example: "  slipway nodes drain n3\n  slipway nodes drain n3 --yes --no-wait --reason \"new disk\"",
 		Run: func(ctx context.Context, args []string) error {
 			return s.drain(ctx, args[0], yes, wait && !noWait)
 		},
 	})
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
-	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the node is empty")
+	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the processes have left")
 	c.Flags().BoolVar(&noWait, "no-wait", false, "do not wait")
 	return c
 }
@@ -77,16 +78,48 @@ func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
 		return "", err
 	})
 	if err == nil && wait {
-		if err = s.awaitDrained(ctx, rack, info); err == nil {
-			doc.Drained = true
-			s.Say("Node %s is drained (%s); to remove it, stop its agent, then: slipway nodes remove %s; to use it again: slipway nodes uncordon %s",
-				n.Name, shell.FormatDuration(s.Now().Sub(began)), n.ID, n.ID)
+		staying := stayingOf(doc.Plan)
+		if err = s.awaitDrained(ctx, rack, info, staying); err == nil {
+			doc.Drained = len(staying) == 0
+			s.sayDrained(info, staying, s.Now().Sub(began))
 		}
 	}
 	if err != nil {
 		return err
 	}
 	return s.Print(doc, shell.Nothing)
+}
+
+// stayingOf returns the services whose copies stay on a node, because their volumes are there.
+func stayingOf(plan api.DrainPlan) map[api.ServiceKey]bool {
+	staying := map[api.ServiceKey]bool{}
+	for _, m := range plan.Moves {
+		if m.Stays {
+			staying[api.ServiceKey{App: m.App, Service: m.Service}] = true
+		}
+	}
+	return staying
+}
+
+// sayDrained prints the end of a drain. It advises to remove the node only if no data would be lost.
+func (s CLI) sayDrained(info api.NodeInfo, staying map[api.ServiceKey]bool, took time.Duration) {
+	n := info.Node
+	data := slices.DeleteFunc(slices.Clone(info.Volumes), func(r api.VolumeRecord) bool { return r.PerNode })
+	if len(data) == 0 && len(staying) == 0 {
+		s.Say("Node %s is drained (%s); to remove it, stop its agent, then: slipway nodes remove %s; to use it again: slipway nodes uncordon %s",
+			n.Name, shell.FormatDuration(took), n.ID, n.ID)
+		return
+	}
+	s.Say("Node %s is drained (%s), except for what cannot move:", n.Name, shell.FormatDuration(took))
+	for i := range data {
+		if name := dataOf(&data[i]); staying[data[i].Key()] {
+			s.Say("  %s, which keeps running", name)
+		} else {
+			s.Say("  %s", name)
+		}
+	}
+	s.Say("Do not remove the node: this data would be lost. What stops there, as in a reboot, starts again only after: slipway nodes uncordon %s",
+		n.ID)
 }
 
 // printDrainPlan prints what a drain would do, as progress.
@@ -142,12 +175,14 @@ func copiesHave(copies int) string {
 	return fmt.Sprintf("%d copies have", copies)
 }
 
-// awaitDrained waits until a node is empty, and prints each process that has left. It continues when the rack was
-// unavailable for a while.
-func (s CLI) awaitDrained(ctx context.Context, rack *client.Client, info api.NodeInfo) error {
+// awaitDrained waits until a node has only copies of the services that stay, and prints each process that has left. It
+// continues when the rack was unavailable for a while.
+func (s CLI) awaitDrained(
+	ctx context.Context, rack *client.Client, info api.NodeInfo, staying map[api.ServiceKey]bool,
+) error {
 	n := info.Node
-	w := &drainWatch{s: s.Shell, rack: rack, node: n, running: byID(info.Processes),
-		printed: map[string]bool{}, changed: s.Now()}
+	w := &drainWatch{s: s.Shell, rack: rack, node: n, staying: staying, printed: map[string]bool{}, changed: s.Now()}
+	w.running = w.leaving(info.Processes)
 	err := s.Retry(ctx, true, func(heard func()) error {
 		tick := time.NewTicker(drainEvery)
 		defer tick.Stop()
@@ -178,12 +213,13 @@ type drainWatch struct {
 	s       *shell.Shell
 	rack    *client.Client
 	node    api.Node
+	staying map[api.ServiceKey]bool
 	running map[api.ProcessID]api.ProcessInfo
 	printed map[string]bool // reasons already printed
 	changed time.Time       // time of the last change, or the last explain
 }
 
-// poll checks the node once, and reports whether it is empty.
+// poll checks the node once, and reports whether all have left that can.
 func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 	info, err := w.rack.Node(ctx, string(w.node.ID))
 	if err != nil {
@@ -192,7 +228,7 @@ func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 	if !info.Node.Draining {
 		return false, api.Errorf(api.CodeConflict, "the drain of node %s was cancelled", w.node.Name)
 	}
-	there := byID(info.Processes)
+	there := w.leaving(info.Processes)
 	for _, id := range slices.Sorted(maps.Keys(w.running)) {
 		if p := w.running[id]; there[id].ID == "" {
 			w.changed = w.s.Now()
@@ -207,10 +243,13 @@ func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 	return false, w.explain(ctx)
 }
 
-func byID(processes []api.ProcessInfo) map[api.ProcessID]api.ProcessInfo {
+// leaving returns the processes that the drain waits for, by ID.
+func (w *drainWatch) leaving(processes []api.ProcessInfo) map[api.ProcessID]api.ProcessInfo {
 	m := map[api.ProcessID]api.ProcessInfo{}
 	for _, p := range processes {
-		m[p.ID] = p
+		if p.Kind != api.KindService || !w.staying[api.ServiceKey{App: p.App, Service: p.Service}] {
+			m[p.ID] = p
+		}
 	}
 	return m
 }
@@ -223,7 +262,7 @@ func (w *drainWatch) explain(ctx context.Context) error {
 	}
 	for _, m := range plan.Moves {
 		text := fmt.Sprintf("%s/%s %s: %s", m.App, m.Service, m.Process, cmp.Or(m.Wait, m.Reason))
-		if (m.Wait != "" || m.Reason != "") && !w.printed[text] {
+		if (m.Wait != "" || m.Reason != "") && !m.Stays && !w.printed[text] {
 			w.printed[text] = true
 			w.s.Say("Waiting: %s", shell.OneLine(text))
 		}

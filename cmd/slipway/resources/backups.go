@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,7 @@ func (s CLI) backupResourceCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			s.NoteVolumes(ctx, rack, app, "No backup has the volumes of services")
 			return s.Print(b, shell.Nothing)
 		}),
 	})
@@ -200,73 +202,20 @@ func (s CLI) listBackups(ctx context.Context) error {
 				where = "yes"
 			}
 			rows = append(rows, []string{string(b.ID), string(b.Resource), string(b.Status), s.Ago(b.Created), size, where,
-				strings.Trim(b.Message+"; "+b.StoreProblem, "; ")})
+				backupNotes(&b)})
 		}
 		return s.Table([]string{"BACKUP", "RESOURCE", "STATUS", "CREATED", "SIZE", "BUCKET", ""}, rows)
 	})
 }
 
-func (s CLI) restoreResourceCommand() *cobra.Command {
-	to, yes := "", false
-	c := s.NewCommand(shell.Command{
-		Use: "restore RESOURCE [BACKUP]", Short: "Restore a database from a backup", Args: shell.Between(1, 2),
-		Long: "Replace all data of a database with that of a backup (default: the newest proved one). The data that\n" +
-			"is replaced is backed up first. With --to, restore into another database of the same type; the first\n" +
-			"one does not change.",
-		Example: "  slipway resources restore database\n  slipway resources restore database KABCDEFGHIJ --to copy",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			from := api.ResourceName(args[0])
-			into := from
-			if to != "" {
-				into = api.ResourceName(to)
-			}
-			b, err := chooseBackup(ctx, rack, app, from, args[1:])
-			if err != nil {
-				return err
-			}
-			if !yes {
-				if err := s.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with backup %s, created %s?", into, app, b.ID,
-					s.Ago(b.Created))); err != nil {
-					return err
-				}
-			}
-			before, err := s.backUp(ctx, rack, app, into)
-			if err != nil {
-				return err
-			}
-			if err := s.Step("Restoring "+string(into), func() (string, error) {
-				return "", rack.Restore(ctx, app, b.ID, into)
-			}); err != nil {
-				return fmt.Errorf("%w; the old data of %s is in backup %s", err, into, before.ID)
-			}
-			return s.Print(map[string]any{"resource": into, "restored": b.ID, "before": before.ID}, shell.Nothing)
-		},
-	})
-	c.Flags().StringVar(&to, "to", "", "restore into this database instead")
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
-	return c
-}
-
-// chooseBackup returns the named backup, or else the newest proved one.
-func chooseBackup(
-	ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceName, named []string,
-) (api.Backup, error) {
-	if len(named) > 0 {
-		return findBackup(ctx, rack, app, api.BackupID(named[0]))
+// backupNotes returns what else there is to know about a backup.
+func backupNotes(b *api.Backup) string {
+	notes := []string{b.Message, b.StoreProblem}
+	if b.Before != "" {
+		notes = append(notes, "made before the restore of "+string(b.Before))
 	}
-	all, err := rack.Backups(ctx, app)
-	if err != nil {
-		return api.Backup{}, err
+	if !b.Expires.IsZero() {
+		notes = append(notes, "deleted after "+b.Expires.UTC().Format("2006-01-02 15:04")+" UTC: backups was lowered")
 	}
-	for _, b := range all {
-		if b.Resource.Service() == r.Service() && b.Status == api.BackupProved {
-			return b, nil
-		}
-	}
-	return api.Backup{}, api.Errorf(api.CodeNotFound,
-		"there is no proved backup of %s; see: slipway resources backups -a %s", r, app)
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; ")
 }

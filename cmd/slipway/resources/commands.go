@@ -1,4 +1,4 @@
-// Package resources has the commands for databases, their backups, and timers.
+// Package resources has the commands for databases, their backups, volumes, and timers.
 package resources
 
 import (
@@ -17,6 +17,6 @@ func New(s *shell.Shell) CLI { return CLI{s} }
 func Commands(s *shell.Shell) []*cobra.Command {
 	v := CLI{s}
 	return []*cobra.Command{
-		v.resourcesCommand(), v.timersCommand(),
+		v.resourcesCommand(), v.volumesCommand(), v.timersCommand(),
 	}
 }

@@ -6,9 +6,6 @@ import (
 	"slipway/raftstore/state/view"
 )
 
-// failuresKept is how many failed backups of each resource stay on record.
-const failuresKept = 5
-
 // Forget deletes a backup; the servers and the bucket then remove its files.
 func Forget(c *view.Change, b *api.Backup) {
 	Leave(c, b)
@@ -28,6 +25,9 @@ func Put(c *view.Change, b api.Backup) *api.Error {
 	if b.Status != api.BackupRunning {
 		if !again || old.Status != api.BackupRunning {
 			return api.Errorf(api.CodeConflict, "backup %s does not run", b.ID)
+		}
+		if b.Keep == 0 && c.Format() >= view.FormatVolumes {
+			b.Keep = limit(c, a, b.Resource)
 		}
 		c.SaveBackup(b)
 		c.Event("backup."+string(b.Status), b.App, string(b.Resource), b.Message)
@@ -49,30 +49,6 @@ func Put(c *view.Change, b api.Backup) *api.Error {
 	return nil
 }
 
-// forgetOld deletes the oldest backups of a resource above its limit, but always keeps the newest that was proved.
-func forgetOld(c *view.Change, a *api.App, newest *api.Backup) {
-	keep := api.BackupsDefault
-	if spec, ok := c.Spec(c.TargetRelease(a), newest.Resource.Service()); ok && spec.Backups > 0 {
-		keep = spec.Backups
-	}
-	kept, useless, proved := 0, 0, false
-	for _, b := range c.Backups(newest.App, newest.Resource.Service()) {
-		switch {
-		case b.Status == api.BackupRunning:
-		case !b.Status.Kept():
-			if useless++; useless > failuresKept {
-				Forget(c, b)
-			}
-		default:
-			first := b.Status == api.BackupProved && !proved
-			proved = proved || first
-			if kept++; kept > keep && !first {
-				Forget(c, b)
-			}
-		}
-	}
-}
-
 // Drop deletes a backup that has ended.
 func Drop(c *view.Change, app api.AppName, id api.BackupID) *api.Error {
 	var known []string
@@ -82,6 +58,9 @@ func Drop(c *view.Change, app api.AppName, id api.BackupID) *api.Error {
 		}
 		if b.Status == api.BackupRunning {
 			return api.Errorf(api.CodeConflict, "backup %s has not ended", b.ID)
+		}
+		if held(c, b) {
+			return api.Errorf(api.CodeConflict, "backup %s is being restored", b.ID)
 		}
 		Forget(c, b)
 		c.Event("backup.deleted", b.App, string(b.Resource), string(b.ID))

@@ -17,9 +17,21 @@ type DeletedApp struct {
 	Releases []api.Release `json:"releases,omitempty"`
 	Builds   []api.Build   `json:"builds,omitempty"`
 	Services []api.Service `json:"services,omitempty"`
-	// VolumeProcesses are ended processes that record where the volumes are, one for each service and node.
+	// VolumeProcesses are ended processes that record where the volumes are, one for each service and node, if it
+	// was deleted before FormatVolumes.
 	VolumeProcesses []api.Process `json:"keepers,omitempty"`
 	Backups         []api.Backup  `json:"backups,omitempty"`
+	// Volumes are the records of its volumes, if it was deleted in FormatVolumes or later.
+	Volumes []*api.VolumeRecord `json:"volumes,omitempty"`
+}
+
+// Directories returns where the data of the app are.
+func (d *DeletedApp) Directories() []Directory {
+	all := Directories(d.Volumes)
+	for _, p := range d.VolumeProcesses {
+		all = append(all, Directory{p.Node, VolumeDir(&d.App) + "/" + string(p.Service)})
+	}
+	return all
 }
 
 // DeletedApps iterates over the deleted apps that can be restored, by ID.
@@ -40,7 +52,7 @@ func VolumeDir(a *api.App) string { return cmp.Or(a.Volumes, string(a.Name)) }
 func (v *View) PurgesVolumesOnDelete() bool { return v.format < FormatUndelete }
 
 // VolumeProcesses returns the processes that record where an app has volumes: the oldest of a service on a node, or, if
-// copies have their own volumes, the oldest of each slot on a node.
+// copies have their own volumes, the oldest of each slot on a node. From FormatVolumes on, only Volumes knows.
 func (v *View) VolumeProcesses(app api.AppName) (keepers []*api.Process) {
 	type place struct {
 		service api.ServiceName
@@ -97,9 +109,4 @@ func KeptVolumes(spec *api.ServiceSpec, slot int) (names []string) {
 		}
 	}
 	return names
-}
-
-// VolumeProcessesOf returns the processes that record where a service has volumes; see VolumeProcesses.
-func (v *View) VolumeProcessesOf(k api.ServiceKey) []*api.Process {
-	return slices.DeleteFunc(v.VolumeProcesses(k.App), func(p *api.Process) bool { return p.Service != k.Service })
 }

@@ -89,6 +89,7 @@ func (c *Change) stored() []stored {
 		indexed("backup", c.backups, c.SaveBackup),
 		plain(c, "backup_store", &c.backupStore),
 		plain(c, "leftover", &c.leftovers),
+		indexed("volume", c.volumes, c.SaveVolume),
 		events(c, "audit", &c.audit),
 		events(c, "history", &c.history),
 	}

@@ -64,6 +64,7 @@ type View struct {
 	backups      table.Table[*api.Backup]          // by app/resource/id
 	backupStore  table.Table[*buckets.BackupStore] // one or none
 	leftovers    table.Table[*buckets.Leftover]    // keyed as backups
+	volumes      table.Table[*api.VolumeRecord]    // by app/service/id
 	audit        table.Table[*api.Event]           // of users; keyed by number, as history
 	history      table.Table[*api.Event]
 
@@ -85,6 +86,7 @@ type View struct {
 	subnets       table.Table[string]          // by subnet
 	timersDue     table.Table[string]          // not suspended, by due time
 	backupsOpen   table.Table[string]          // being made or tried again
+	restoresOpen  table.Table[string]          // volumes
 	// subnetsFrom is where the search for a free subnet starts: all before it are taken.
 	subnetsFrom netip.Prefix
 }

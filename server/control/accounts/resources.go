@@ -59,7 +59,7 @@ func NameInRack(v *state.View, a *api.App, name api.ResourceName) api.ResourceNa
 
 // ServiceInRack returns the service of data in the rack, by the name of the resource or by NameInRack.
 func ServiceInRack(v *state.View, a *api.App, name api.ResourceName) api.ServiceName {
-	if service := api.ServiceName(name); len(v.VolumeProcessesOf(api.ServiceKey{App: a.Name, Service: service})) > 0 {
+	if service := api.ServiceName(name); len(v.VolumesOf(api.ServiceKey{App: a.Name, Service: service})) > 0 {
 		return service
 	}
 	return name.Service()

@@ -14,9 +14,6 @@ import (
 	"slipway/server/control/processes"
 )
 
-// savedWithin is how old the last backup of a resource may be when a restore replaces its data.
-const savedWithin = time.Hour
-
 // ListBackups lists the backups of an app.
 func (s Machines) ListBackups(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
 	v, a, err := s.ReadApp(ctx, r.GetApp())
@@ -140,42 +137,4 @@ func (s Machines) ReadBackup(r *pb.ObjectRequest, stream grpc.ServerStreamingSer
 		return pb.Error(err)
 	}
 	return pb.Error(out.Flush())
-}
-
-// RestoreBackup replaces the data of a resource with that of a backup. There must be another, recent backup of the
-// replaced data, so that a mistake loses nothing.
-func (s Machines) RestoreBackup(ctx context.Context, r *pb.RestoreBackupRequest) (*pb.Empty, error) {
-	b, err := s.keptBackup(ctx, r.GetApp(), r.GetBackup())
-	if err != nil {
-		return nil, pb.Error(err)
-	}
-	if b.Status == api.BackupDamaged {
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "backup %s is damaged: %s; nothing was restored", b.ID, b.Message))
-	}
-	name := r.GetResource()
-	if name == "" {
-		name = string(b.Resource)
-	}
-	v := s.Cfg.Store.View()
-	a, ok := v.App(b.App)
-	if !ok {
-		return nil, pb.Error(api.NotFound("app", r.GetApp(), nil))
-	}
-	spec, err := backupResource(v, a, name)
-	if err != nil {
-		return nil, pb.Error(err)
-	}
-	if spec.Resource != b.Type {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "%s is a %s, and backup %s is of a %s", name,
-			spec.Resource, b.ID, b.Type))
-	}
-	saved := false
-	for _, other := range v.Backups(b.App, spec.Name) {
-		saved = saved || other.ID != b.ID && other.Status.Kept() && other.Created.After(s.Cfg.Now().Add(-savedWithin))
-	}
-	if !saved {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
-			"a restore replaces the data of %s, and there is no other backup from the last hour; make one first: slipway resources backup %s -a %s", name, name, b.App))
-	}
-	return core.Done(s.Cfg.Backups.Restore(ctx, b, api.ServiceKey{App: b.App, Service: spec.Name}))
 }

@@ -2,7 +2,6 @@ package machines
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"slipway/api"
@@ -69,6 +68,9 @@ func (d *drainPlanner) move(p *api.Process) api.DrainMove {
 	case spec.Agent:
 		m.Reason = "it runs once on every node, so it only stops here"
 		return m
+	case spec.Pinned():
+		m.Stays, m.Reason = true, "its volume is on this node, so it keeps running here"
+		return m
 	}
 	w := d.effects[p.Key()]
 	switch {
@@ -95,9 +97,6 @@ func (d *drainPlanner) downtime(m *api.DrainMove, p *api.Process, spec *api.Serv
 		return
 	case missing > 0:
 		m.Reason = "it may stop before another node has room, if deployment.minimum allows it"
-		return
-	case keepsData(spec):
-		m.Reason = "its volume is on this node; it keeps running here until you stop it"
 		return
 	default:
 		m.Reason = "it keeps running here until another node has room"
@@ -127,11 +126,6 @@ func (d *drainPlanner) missing(p *api.Process, spec *api.ServiceSpec) (missing i
 		}
 	}
 	return missing, true
-}
-
-// keepsData reports whether copies leave data on their node that the next one needs.
-func keepsData(spec *api.ServiceSpec) bool {
-	return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return v.Kept() })
 }
 
 // stopTime is how long a copy may take to stop.

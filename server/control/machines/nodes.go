@@ -44,6 +44,11 @@ func (s Machines) GetNode(ctx context.Context, r *pb.NodeRequest) (*pb.Document,
 		return nil, pb.Error(err)
 	}
 	info := api.NodeInfo{Node: *s.shown(ctx, n), Used: v.Used(n.ID).Amount, Processes: []api.ProcessInfo{}}
+	for _, r := range v.VolumesOn(n.ID) {
+		if s.Cfg.Callers.Visible(ctx, r.App) {
+			info.Volumes = append(info.Volumes, *r)
+		}
+	}
 	commands := processes.Of(s.Server).Commands(ctx, v)
 	for p := range v.ProcessesOn(n.ID) {
 		if s.Cfg.Callers.Visible(ctx, p.App) {
@@ -89,9 +94,16 @@ func (s Machines) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*pb.
 // RemoveNode removes a node that is down or runs nothing from the rack.
 func (s Machines) RemoveNode(ctx context.Context, r *pb.NodeRequest) (*pb.Empty, error) {
 	req := s.Request(ctx, r.GetRequestId())
-	_, n, err := s.readNode(ctx, r.GetNode())
+	v, n, err := s.readNode(ctx, r.GetNode())
 	if err != nil {
 		return core.Done(s.Repeated(req, "node", err))
+	}
+	for p := range v.ProcessesOn(n.ID) {
+		if spec, ok := v.Spec(p.Release, p.Service); ok && p.Kind == api.KindService && spec.Pinned() {
+			return core.Done(api.Errorf(api.CodeConflict,
+				"node %s runs %s, whose data cannot move and would be lost; see: slipway nodes info %s; if you accept that, stop its agent, and remove the node when it is down",
+				n.Name, p.Key(), n.ID))
+		}
 	}
 	_, err = s.Propose(ctx, req, "node", state.RemoveNode{Node: n.ID})
 	return core.Done(err)

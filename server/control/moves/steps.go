@@ -104,7 +104,7 @@ func (m *move) targetInRack() error {
 				m.Waiting = ""
 			}
 		}
-	case len(m.v.VolumeProcessesOf(key)) > 0 && !m.spareVolume():
+	case len(m.v.VolumesOf(key)) > 0 && !m.spareVolume():
 		return api.Errorf(api.CodeConflict,
 			"the rack has older data of resource %s, which the move would replace; if nobody needs them, delete them first: slipway resources delete %s -a %s",
 			m.Name, key.Service, m.app.Name)

@@ -66,7 +66,7 @@ func Check(v *state.View, r *api.Release, moves api.ResourceName) error {
 		if name == moves {
 			continue
 		}
-		if len(v.VolumeProcessesOf(api.ServiceKey{App: a.Name, Service: name.Service()})) > 0 && Of(v, a, name) != AWS {
+		if len(v.VolumesOf(api.ServiceKey{App: a.Name, Service: name.Service()})) > 0 && Of(v, a, name) != AWS {
 			return api.Errorf(api.CodeConflict,
 				"resource %s has its data in the rack, and not at AWS; write the type that it had, or move it first: slipway resources move %s --to aws -a %s",
 				name, name, a.Name)

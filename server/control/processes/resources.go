@@ -53,10 +53,9 @@ func (s Processes) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Doc
 		})
 	}
 	for _, name := range slices.Sorted(maps.Keys(secrets.Resources)) {
-		for _, keeper := range v.VolumeProcessesOf(api.ServiceKey{App: a.Name, Service: name.Service()}) {
-			then, _ := v.Spec(keeper.Release, keeper.Service)
-			out = append(out, api.ResourceInfo{Name: accounts.NameInRack(v, a, name), Type: then.Resource, Status: "detached"})
-			break // its volume may have been on another node before
+		if kept := v.VolumesOf(api.ServiceKey{App: a.Name, Service: name.Service()}); len(kept) > 0 {
+			out = append(out,
+				api.ResourceInfo{Name: accounts.NameInRack(v, a, name), Type: kept[0].Resource, Status: "detached"})
 		}
 	}
 	return core.Docs(accounts.Of(s.Server).Resources(ctx, v, a, release, out))
@@ -133,19 +132,22 @@ func (s Processes) DeleteResource(ctx context.Context, r *pb.ObjectRequest) (*pb
 	}
 	key := api.ServiceKey{App: a.Name, Service: accounts.ServiceInRack(v, a, api.ResourceName(r.GetId()))}
 	if _, used := v.Spec(v.TargetRelease(a), key.Service); used {
+		if loss := lossOf(v, key); loss != nil {
+			return nil, pb.Error(api.Errorf(api.CodeConflict, "resource %s is in the manifest, and %s", r.GetId(), loss))
+		}
 		return nil, pb.Error(api.Errorf(api.CodeConflict,
-			"resource %s is in the manifest of app %s, and its data is in use; remove it from the manifest and deploy, then delete it", r.GetId(), a.Name))
+			"resource %s is in the manifest of app %s, and its data is in use; remove it from the manifest and deploy, then delete it; that deletes its backups too", r.GetId(), a.Name))
 	}
 	if v, err = s.waitStopped(ctx, v, key); err != nil {
 		return nil, pb.Error(err)
 	}
-	keepers := v.VolumeProcessesOf(key)
-	if len(keepers) == 0 {
+	records := v.VolumesOf(key)
+	if len(records) == 0 {
 		return core.Done(s.Repeated(req, "resource",
 			api.NotFoundSee("data of resource", r.GetId(), nil, "slipway resources -a "+string(a.Name))))
 	}
 	cmd := state.PurgeService{Key: key}
-	for range keepers {
+	for range state.Directories(records) {
 		cmd.Processes = append(cmd.Processes, req.Ids.Process())
 	}
 	_, err = s.Propose(ctx, req, "resource", cmd)

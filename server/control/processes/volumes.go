@@ -28,28 +28,30 @@ func (s Processes) ListVolumes(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 	}
 	ctx, cancel := context.WithTimeout(ctx, volumesMax)
 	defer cancel()
-	keepers := v.VolumeProcesses(a.Name)
-	measured := map[api.NodeID]*measure{}
+	records := v.Volumes(a.Name)
+	type place struct {
+		node api.NodeID
+		dir  string
+	}
+	measured := map[place]*measure{}
 	var wg sync.WaitGroup
-	for _, p := range keepers {
-		if measured[p.Node] == nil {
+	for _, r := range records {
+		if at := (place{r.Current.Node, r.Current.Directory}); at.node != "" && measured[at] == nil {
 			m := &measure{}
-			measured[p.Node] = m
-			wg.Go(func() { m.list, m.err = s.measure(ctx, p.Node, state.VolumeDir(a)) })
+			measured[at] = m
+			wg.Go(func() { m.list, m.err = s.measure(ctx, at.node, at.dir) })
 		}
 	}
 	wg.Wait()
 	list := []api.VolumeInfo{}
-	for _, p := range keepers {
-		if spec, ok := v.Spec(p.Release, p.Service); ok {
-			for _, name := range state.KeptVolumes(spec, p.Slot) {
-				info := measured[p.Node].of(p.Service, name)
-				info.App, info.Node = a.Name, string(p.Node)
-				if n, ok := v.Node(p.Node); ok {
-					info.Node = cmp.Or(n.Name, info.Node)
-				}
-				list = append(list, info)
+	for _, r := range records {
+		for _, name := range r.Current.Used {
+			info := measured[place{r.Current.Node, r.Current.Directory}].of(r.Service, name)
+			info.App, info.Node = a.Name, v.NodeName(r.Current.Node)
+			if loss := v.LossOf(r); loss != nil && info.Size == 0 {
+				info.Problem = cmp.Or(info.Problem, loss.Cause)
 			}
+			list = append(list, info)
 		}
 	}
 	return core.Docs(list, nil)

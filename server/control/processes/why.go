@@ -114,6 +114,7 @@ func (w *whyBuilder) add(at time.Time, object, format string, args ...any) {
 func (w *whyBuilder) app(a *api.App) {
 	w.Status = appStatus(w.view, a)
 	w.pauses(a)
+	w.losses(w.view.Volumes(a.Name))
 	for b := range w.view.Builds(a.Name) {
 		if waits := releases.BuildWaitingReason(w.view, b); waits != "" {
 			w.add(b.Created, string(b.ID), "waits for a node: %s", waits)
@@ -291,6 +292,7 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 		w.add(auto.At, name, "was scaled to %d by its load: %s", auto.Count, auto.Reason)
 	}
 	key := api.ServiceKey{App: a.Name, Service: spec.Name}
+	w.losses(w.view.VolumesOf(key))
 	w.closedPorts(key)
 	var ended []*api.Process
 	for p := range w.view.ProcessesOf(key) {

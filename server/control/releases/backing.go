@@ -90,7 +90,7 @@ func checkMajors(v *state.View, app api.AppName, services []api.ServiceSpec) err
 		}
 		_, then := LastDeployed(v, app, spec.Name)
 		if then == nil || manifest.Follows(spec, then) ||
-			len(v.VolumeProcessesOf(api.ServiceKey{App: app, Service: spec.Name})) == 0 {
+			len(v.VolumesOf(api.ServiceKey{App: app, Service: spec.Name})) == 0 {
 			continue
 		}
 		return api.Errorf(api.CodeConflict,

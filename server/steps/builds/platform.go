@@ -69,6 +69,8 @@ func feasible(v *state.View, n *api.Node, app api.AppName, spec *api.ServiceSpec
 	if len(spec.Volumes) == 0 {
 		return true
 	}
-	keepers := v.VolumeProcessesOf(api.ServiceKey{App: app, Service: spec.Name})
-	return len(keepers) == 0 || slices.ContainsFunc(keepers, func(p *api.Process) bool { return p.Node == n.ID })
+	records := slices.DeleteFunc(v.VolumesOf(api.ServiceKey{App: app, Service: spec.Name}),
+		func(r *api.VolumeRecord) bool { return r.Current.Node == "" })
+	return len(records) == 0 ||
+		slices.ContainsFunc(records, func(r *api.VolumeRecord) bool { return r.Current.Node == n.ID })
 }

@@ -5,6 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pools"
+	"slipway/raftstore/state"
 )
 
 // look moves a machine on by what has happened to it.
@@ -94,15 +95,15 @@ func (s *step) serves(m *pools.Machine) bool {
 // keepsData reports whether a node has volumes, of services that run there or did.
 func (s *step) keepsData(id api.NodeID) bool {
 	for a := range s.v.Apps() {
-		for _, p := range s.v.VolumeProcesses(a.Name) {
-			if p.Node == id {
+		for _, dir := range state.Directories(s.v.Volumes(a.Name)) {
+			if dir.Node == id {
 				return true
 			}
 		}
 	}
 	for d := range s.v.DeletedApps() { // it may be restored
-		for _, p := range d.VolumeProcesses {
-			if p.Node == id {
+		for _, dir := range d.Directories() {
+			if dir.Node == id {
 				return true
 			}
 		}

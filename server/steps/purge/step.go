@@ -16,7 +16,7 @@ func Step(v *state.View, _ state.Changes, in steps.Input) (cmds []state.Command,
 			continue
 		}
 		purge := state.PurgeApp{ID: d.ID}
-		for range d.VolumeProcesses {
+		for range d.Directories() {
 			purge.Processes = append(purge.Processes, in.IDs.Process())
 		}
 		cmds = append(cmds, purge)

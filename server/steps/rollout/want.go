@@ -24,12 +24,13 @@ type tally struct {
 }
 
 // stale returns why a copy of the release in force must be replaced by another one of the same release, or "" if it
-// may stay. If a service runs once on every node, nothing replaces its copy on a draining node.
+// may stay. If a service runs once on every node, nothing replaces its copy on a draining node. One with volumes
+// could start nowhere else.
 func (p *pass) stale(svc *api.Service, spec *api.ServiceSpec, q *api.Process) string {
 	if q.Created.Before(svc.RestartAt) {
 		return "the service was restarted"
 	}
-	if node, drains := p.draining[q.Node]; drains && spec != nil && !spec.Agent {
+	if node, drains := p.draining[q.Node]; drains && spec != nil && !spec.Agent && !spec.Pinned() {
 		return "node " + node + " is draining"
 	}
 	return ""

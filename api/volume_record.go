@@ -1,0 +1,176 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// VolumeID is "V" and ten letters.
+type VolumeID string
+
+// VolumeRecord is what the rack knows about the volumes of a service on one node. They are on the same node, and are
+// replaced together. The ID stays the same when they are replaced or get another node.
+type VolumeRecord struct {
+	ID      VolumeID    `json:"id"`
+	App     AppName     `json:"app"`
+	Service ServiceName `json:"service"`
+	// Slot is the copy that they belong to, if each has its own; otherwise 1.
+	Slot int `json:"slot"`
+	// Resource is the type of the database, "" for a service of the manifest. PerNode means that the service has a copy on
+	// each node, with its own volumes.
+	Resource string `json:"resource,omitempty"`
+	PerNode  bool   `json:"per_node,omitempty"`
+	// Current is the generation in use. Older are those that it replaced, newest first.
+	Current Generation   `json:"current"`
+	Older   []Generation `json:"older,omitempty"`
+	// Restore is the last restore; nil for none.
+	Restore *Restore `json:"restore,omitempty"`
+	// Generations is the highest number that a generation has had.
+	Generations int32 `json:"generations"`
+}
+
+// Key returns the key of the service.
+func (r *VolumeRecord) Key() ServiceKey { return ServiceKey{r.App, r.Service} }
+
+// Name returns the name by which users know the service: that of the resource, if it is one.
+func (r *VolumeRecord) Name() string {
+	if r.Resource != "" {
+		return string(r.Service.Resource())
+	}
+	return string(r.Service)
+}
+
+// Restoring reports whether a restore is in progress.
+func (r *VolumeRecord) Restoring() bool {
+	return r.Restore != nil && r.Restore.Status == RestoreRunning
+}
+
+// All returns the generations that have a directory on a node, the one in use first.
+func (r *VolumeRecord) All() []Generation {
+	all := append([]Generation{r.Current}, r.Older...)
+	if r.Restoring() {
+		all = append(all, r.Restore.Into)
+	}
+	return slices.DeleteFunc(all, func(g Generation) bool { return g.Node == "" })
+}
+
+// Pinned reports whether the copies of a service cannot move to another node, because their volumes cannot.
+func (s *ServiceSpec) Pinned() bool {
+	return !s.Agent && slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Kept() })
+}
+
+// Generation is one set of contents of the volumes of a service: a directory on a node.
+type Generation struct {
+	Number int32 `json:"number"` // from 1
+	// Node is "" until a process has started on it. NodeName is still known when the node has been removed.
+	Node     NodeID `json:"node,omitempty"`
+	NodeName string `json:"node_name,omitempty"`
+	// Directory is its directory below that of all volumes of the node. It has one for the service, and that has one for
+	// each volume.
+	Directory string    `json:"directory"`
+	Created   time.Time `json:"created"`
+	// Backup is the backup that it was filled from; "" if it began empty.
+	Backup BackupID `json:"backup,omitempty"`
+	// Used lists the volumes that have had data, as Volume.Directory names them: a process has started on them, and for a
+	// database it has also accepted connections. No process starts while one of them is missing.
+	Used []string `json:"used,omitempty"`
+	// Missing is since when the node does not find one of these; zero if it does.
+	Missing time.Time `json:"missing,omitzero"`
+	// Until is the earliest time at which a generation that is not in use is deleted. Unfinished means that a restore
+	// into it failed.
+	Until      time.Time `json:"until,omitzero"`
+	Unfinished bool      `json:"unfinished,omitempty"`
+}
+
+// KeptGeneration is how long a generation is kept after it was replaced.
+const KeptGeneration = 24 * time.Hour
+
+// RestoreStatus is the status of a restore.
+type RestoreStatus string
+
+// The statuses of a restore.
+const (
+	RestoreRunning RestoreStatus = "running" // the backup is being loaded; the old data are in use
+	RestoreDone    RestoreStatus = "done"    // the data of the backup are in use
+	RestoreFailed  RestoreStatus = "failed"  // the old data are still in use; Message says why
+)
+
+// Restore is the attempt to replace the data of a database with those of a backup.
+type Restore struct {
+	Backup BackupID      `json:"backup"`
+	Status RestoreStatus `json:"status"`
+	// Into is the generation that it fills, and Process the database server that does so; "" until that is created.
+	Into    Generation `json:"into"`
+	Process ProcessID  `json:"process,omitempty"`
+	Message string     `json:"message,omitempty"`
+	Author  string     `json:"author,omitempty"`
+	Ended   time.Time  `json:"ended,omitzero"`
+}
+
+// startMax is how long a service may take to become ready on another generation before that counts as a failure.
+const startMax = 10 * time.Minute
+
+// AwaitRestore reports whether to go on waiting for the restore into a generation, or returns why it has failed. ready
+// means that the database accepts connections on the generation in use.
+func (r *VolumeRecord) AwaitRestore(generation int32, ready bool, now time.Time) (more bool, err error) {
+	switch last := r.Restore; {
+	case last != nil && last.Into.Number == generation && last.Status == RestoreFailed:
+		return false, Errorf(CodeConflict, "backup %s was not restored: %s; the data of %s have not changed", last.Backup,
+			last.Message, r.Name())
+	case r.Restoring() && last.Into.Number == generation:
+		return true, nil
+	case last == nil || r.Current.Number != generation:
+		return false, Errorf(CodeConflict, "somebody else has changed the volume of %s; see: slipway volumes -a %s",
+			r.Name(), r.App)
+	}
+	return r.AwaitStart(ready, now.Sub(r.Restore.Ended))
+}
+
+// AwaitStart reports whether to go on waiting until a service is ready on the generation that has come into use.
+func (r *VolumeRecord) AwaitStart(ready bool, waited time.Duration) (more bool, err error) {
+	if ready || waited < startMax {
+		return !ready, nil
+	}
+	return false, Errorf(CodeConflict,
+		"%s is not ready on generation %d after %s; see: slipway why %s -a %s; to go back: slipway volumes revert %s -a %s",
+		r.Name(), r.Current.Number, startMax, r.Service, r.App, r.ID, r.App)
+}
+
+// VolumeStatus is a record with what follows from the rest of the state.
+type VolumeStatus struct {
+	VolumeRecord
+	// Ready means that a copy is ready on the generation in use. Loss says why none can be; nil if one can.
+	Ready bool  `json:"ready"`
+	Loss  *Loss `json:"loss,omitempty"`
+	// Waiting says why the restore in progress has no node.
+	Waiting string `json:"waiting,omitempty"`
+}
+
+// Loss says why the data of a volume cannot be used, and how to go on without them.
+type Loss struct {
+	Since time.Time `json:"since,omitzero"`
+	// Cause says where the data are. If is what the commands in Next assume; "" for nothing.
+	Cause string `json:"cause"`
+	If    string `json:"if,omitempty"`
+	// Next are commands, to be run in this order. Backup says what the rack has instead of the data.
+	Next   []string `json:"next"`
+	Backup string   `json:"backup"`
+}
+
+// String returns all of it in one line.
+func (l *Loss) String() string {
+	return fmt.Sprintf("%s; %s; %s: %s", l.Cause, l.Backup, strings.TrimPrefix(l.If+", run", ", "),
+		strings.Join(l.Next, "; then: "))
+}
+
+// VolumeState tells a node what it must find in the volumes of a process.
+type VolumeState struct {
+	// Used is Generation.Used.
+	Used []string `json:"used,omitempty"`
+}
+
+// VolumeMissing is part of the message of a process that did not start because a volume with data is not on its node.
+// The servers recognise it.
+const VolumeMissing = "has had data, and is missing on this node"

@@ -1,0 +1,30 @@
+package shell
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/client"
+)
+
+// NoteVolumes says that a command about data leaves out the volumes of an app's services, if it has any. what is the
+// sentence before their list.
+func (s *Shell) NoteVolumes(ctx context.Context, rack *client.Client, app api.AppName, what string) {
+	records, err := rack.VolumeRecords(ctx, app)
+	if err != nil {
+		return // an older rack has no such call, and the command has done its work
+	}
+	var names []string
+	for _, r := range records {
+		for _, name := range r.Current.Used {
+			if name, _, _ = strings.Cut(name, "@"); r.Resource == "" {
+				names = append(names, OneLine(name)+" of "+string(r.Service))
+			}
+		}
+	}
+	if slices.Sort(names); len(names) > 0 {
+		s.Say("%s: %s. To copy their files, see: slipway cp --help", what, strings.Join(slices.Compact(names), ", "))
+	}
+}

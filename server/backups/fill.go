@@ -1,0 +1,185 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// restoreMax limits a restore.
+const restoreMax = 12 * time.Hour
+
+// killed is the exit code of a process that SIGKILL has ended.
+const killed = 137
+
+// runRestores carries out the restores that the state asks for, until ctx ends.
+func (r *Runner) runRestores(ctx context.Context) {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	begun := map[string]bool{} // by the directory that they fill
+	for v := r.cfg.Store.View(); ; {
+		open := map[string]bool{}
+		for record := range v.Restores() {
+			dir := record.Restore.Into.Directory
+			if open[dir] = true; !begun[dir] {
+				tasks.Go(func() { r.runRestore(ctx, record) })
+			}
+		}
+		begun = open
+		var err error
+		if v, err = r.cfg.Store.Next(ctx, v.Index()); err != nil {
+			return // Run gets the same error
+		}
+	}
+}
+
+// runRestore fills the new generation of a volume, and records the result. It does not continue what an earlier leader
+// began, because nobody knows how much of the dump has arrived.
+func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
+	end := state.EndRestore{App: record.App, Volume: record.ID, Generation: record.Restore.Into.Number}
+	if record.Restore.Process != "" {
+		end.Failure = "the leader of the rack changed meanwhile"
+		if b := backupOf(r.cfg.Store.View(), record); b != nil && b.Status != api.BackupRunning {
+			r.stopStale(ctx, b) // the source that a cache copies from
+		}
+	} else if err := r.fill(ctx, record); err != nil {
+		end.Failure = err.Error()
+	}
+	for ctx.Err() == nil {
+		if _, err := r.propose(ctx, end); err == nil { // a refusal means that it has ended already
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(putAgain):
+		}
+	}
+}
+
+// fill starts a database on the new generation, loads the backup into it, and shuts it down. No name leads to that
+// database, so the app cannot reach it.
+func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
+	ctx, cancel := context.WithTimeout(ctx, restoreMax)
+	defer cancel()
+	b := backupOf(r.cfg.Store.View(), record)
+	if b == nil {
+		return api.NotFound("backup", string(record.Restore.Backup), nil)
+	}
+	p, err := r.startFilling(ctx, record, b)
+	if err != nil {
+		return fmt.Errorf("start a database to load the backup into: %w", err)
+	}
+	ctx, ended := r.whileLive(ctx, p.ID)
+	defer ended()
+	err = r.shell(ctx, p, manifest.ToolsOf(b.Type).Ready, nil, nil)
+	if err == nil {
+		err = r.replace(ctx, b, p)
+	}
+	if now, ok := r.cfg.Store.View().Process(p.ID); err != nil && ok && !now.Live() {
+		return fmt.Errorf("process %s, which loaded the backup, ended: %s", p.ID, now.Observed.Message)
+	}
+	if err != nil {
+		return fmt.Errorf("load backup %s: %w", b.ID, err)
+	}
+	return r.shutDown(ctx, p.ID)
+}
+
+// backupOf returns the backup that is being restored; nil if it is gone.
+func backupOf(v *state.View, record *api.VolumeRecord) *api.Backup {
+	for _, b := range v.Backups(record.App, "") {
+		if b.ID == record.Restore.Backup {
+			return b
+		}
+	}
+	return nil
+}
+
+// startFilling starts the database that fills a generation, and waits until its process runs.
+func (r *Runner) startFilling(ctx context.Context, record *api.VolumeRecord, b *api.Backup) (*api.Process, error) {
+	v := r.cfg.Store.View()
+	release, spec := releaseOf(v, record.Key())
+	if spec == nil {
+		return nil, api.NotFound("resource", record.Name(), nil)
+	}
+	secrets, err := r.cfg.Secrets.Release(release)
+	if err != nil {
+		return nil, err
+	}
+	p := api.Process{
+		ID: api.NewIDs(r.cfg.Rand()).Process(), App: record.App, Service: spec.Name, Kind: api.KindRun,
+		Release: release.ID, Ask: fillingAsk(v, record.Key(), spec, b),
+		Cause: "restores backup " + string(b.ID), Run: &api.RunSpec{Timeout: restoreMax, Author: "rack", Restore: b.ID},
+	}
+	if err := r.cfg.Secrets.SealCommand(&p, secrets.Services[spec.Name].Command); err != nil {
+		return nil, err
+	}
+	res, err := r.propose(ctx, state.FillVolume{Volume: record.ID, Generation: record.Restore.Into.Number, Process: p})
+	if err != nil {
+		return nil, err
+	}
+	if res.Err != nil {
+		return nil, res.Err
+	}
+	return r.awaitStart(ctx, p.ID)
+}
+
+// fillingAsk returns what the database that fills a generation reserves. Its node must have room for the real one
+// afterwards. The only node has reserved the storage of that one already.
+func fillingAsk(v *state.View, k api.ServiceKey, spec *api.ServiceSpec, b *api.Backup) api.Amount {
+	ask := spec.Scale.Ask
+	if s, ok := v.Service(k); ok {
+		ask = s.Scaled(spec.Scale).Ask
+	}
+	eligible := 0
+	for n := range v.Nodes() {
+		if n.Eligible() && spec.Suits(n) {
+			eligible++
+		}
+	}
+	if _, err := running(v, k); err == nil && eligible == 1 {
+		ask.Disk = 0
+	}
+	ask.Disk = max(ask.Disk, 3*b.Dump) // the dump, and the data loaded from it
+	return ask
+}
+
+// whileLive returns a context that ends with a process. The streams to a node without power would wait much longer.
+func (r *Runner) whileLive(ctx context.Context, id api.ProcessID) (context.Context, func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer cancel()
+		for v, err := r.cfg.Store.View(), error(nil); err == nil; v, err = r.cfg.Store.Next(ctx, v.Index()) {
+			if p, ok := v.Process(id); !ok || !p.Live() {
+				return
+			}
+		}
+	}()
+	return ctx, func() { cancel(); <-done }
+}
+
+// shutDown stops the database that has loaded a backup, and waits for its end, which ends ctx. One that was killed may
+// not have written all that it has accepted.
+func (r *Runner) shutDown(ctx context.Context, id api.ProcessID) error {
+	res, err := r.propose(ctx, state.StopProcess{Process: id, Reason: "the backup has been loaded"})
+	if err == nil && res.Err != nil {
+		return res.Err
+	}
+	if err == nil || ctx.Err() != nil {
+		<-ctx.Done()
+	}
+	switch p, ok := r.cfg.Store.View().Process(id); {
+	case !ok || p.Live():
+		return fmt.Errorf("process %s, which loaded the backup, did not stop: %w", id, cmp.Or(err, ctx.Err()))
+	case p.Observed.State != api.StateExited || p.Observed.OOM || p.Observed.ExitCode == killed:
+		return fmt.Errorf("process %s, which loaded the backup, did not shut down: %s", id, p.Observed.Message)
+	}
+	return nil
+}
