@@ -37,6 +37,11 @@ func (s CLI) validate(dir, name string) error {
 			Hint:    "add one: services: {web: {build: ., port: 3000}}",
 		}}}
 	}
+	if err == nil {
+		if refused := m.CheckOrigins(nil); refused != nil {
+			err = &manifest.Problems{Warnings: m.Warnings, List: []manifest.Problem{{Message: refused.Error()}}}
+		}
+	}
 	if err != nil {
 		if problems, ok := errors.AsType[*manifest.Problems](err); ok {
 			report := func() error { return s.printWarnings(problems.Warnings) } // a typo often explains an error

@@ -125,6 +125,9 @@ func (s Releases) newBuild(
 		}
 	}
 	m, err := manifest.Load(r.GetManifest(), s.options(manifest.Options{Env: env, SkipRequired: lenient}))
+	if err == nil {
+		err = checkOrigins(v, a.Name, m, env)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -218,6 +218,9 @@ func (s Releases) compile(r release, env map[string]string) (*api.Release, error
 		}
 		o.SkipRequired, o.Passwords = r.lenient, passwords
 		m, err := manifest.Load(r.manifest, o)
+		if err == nil {
+			err = checkOrigins(s.Cfg.Store.View(), r.app, m, env)
+		}
 		if err != nil {
 			return nil, err
 		}
