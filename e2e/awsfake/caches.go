@@ -91,7 +91,7 @@ func (c *Cloud) createCache(one *cache, id string, longest int, in form) (node, 
 		return nil, refuse("InvalidParameterValue", "Invalid cache node type")
 	}
 	values[kind+"Id"], values["Engine"], values["CacheNodeType"] = id, in.text("Engine"), in.text("CacheNodeType")
-	in.text("EngineVersion")
+	values["EngineVersion"] = in.text("EngineVersion")
 	if group := in.text("CacheSubnetGroupName"); group != "" && c.subnets["cache/"+group] == nil {
 		return nil, &refusal{404, "CacheSubnetGroupNotFoundFault", group + " does not exist."}
 	}
@@ -170,10 +170,17 @@ func (c *Cloud) modifyCache(kind string) func(form) (node, *refusal) {
 			return nil, refuse("Invalid"+kind+"State", "%s is not available", kind)
 		}
 		in.flag("ApplyImmediately")
-		in.text("EngineVersion")
-		if class := in.text("CacheNodeType"); class != "" && class != one.values["CacheNodeType"] {
-			one.values["CacheNodeType"], one.until = class, c.Now().Add(modifyTakes)
+		c.noteChange(in)
+		changed := false
+		for _, name := range []string{"CacheNodeType", "EngineVersion"} {
+			if value := in.text(name); value != "" && value != one.values[name] {
+				one.values[name], changed = value, true
+			}
 		}
+		if !changed {
+			return nil, noChange()
+		}
+		one.until = c.Now().Add(modifyTakes)
 		return node{tag(kind, c.describeCache(one))}, nil
 	}
 }

@@ -68,6 +68,9 @@ type Cloud struct {
 	launched  int
 	created   int
 	requests  int
+
+	parameterGroups []string
+	changes         []string // see Changes
 }
 
 // New returns an empty cloud.

@@ -1,7 +1,10 @@
 package awsfake
 
 import (
+	"cmp"
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +23,9 @@ type database struct {
 	pending  map[string]string
 	tags     map[string]string
 	password string
-	group    string // of parameters
+	group    string   // of parameters
+	network  []string // its subnets and security groups
+	trouble  string   // a state that does not end by itself; "" for none
 	at       address
 	created  time.Time
 	until    time.Time // while it is modified
@@ -56,13 +61,14 @@ func (c *Cloud) state(d *database) string {
 	case now.Before(d.created.Add(createTakes + time.Minute)):
 		return "backing-up"
 	case now.Before(d.until):
-		return "modifying"
+		return cmp.Or(d.trouble, "modifying")
 	}
-	for name, value := range d.pending {
-		d.values[name] = value
+	if d.pending["AllocatedStorage"] != "" && d.trouble == "storage-full" {
+		d.trouble = ""
 	}
+	maps.Copy(d.values, d.pending)
 	d.pending = map[string]string{}
-	return "available"
+	return cmp.Or(d.trouble, "available")
 }
 
 func (d *database) instance() Instance {
@@ -123,13 +129,17 @@ func (c *Cloud) createDatabase(in form) (node, *refusal) {
 	}
 	for _, name := range []string{"DBInstanceClass", "AllocatedStorage", "MultiAZ", "StorageEncrypted",
 		"DeletionProtection", "BackupRetentionPeriod", "PubliclyAccessible", "CopyTagsToSnapshot", "StorageType", "Iops",
-		"DBName", "PreferredBackupWindow"} {
+		"DBName", "PreferredBackupWindow", "MaxAllocatedStorage"} {
 		if value := in.text(name); value != "" {
 			d.values[name] = value
 		}
 	}
 	d.group = in.text("DBParameterGroupName")
-	in.list("VpcSecurityGroupIds.VpcSecurityGroupId")
+	if no := cmp.Or(c.checkGroup(d.group), checkStorage(d.values, d.values["Iops"] != "")); no != nil {
+		return nil, no
+	}
+	setBaseline(d.values)
+	d.network = append(slices.Clone(c.subnets[group]), in.list("VpcSecurityGroupIds.VpcSecurityGroupId")...)
 	if no := in.rest(); no != nil {
 		return nil, no
 	}
@@ -190,54 +200,6 @@ func (c *Cloud) listDatabases(in form) (node, *refusal) {
 	return out, nil
 }
 
-func (c *Cloud) modifyDatabase(in form) (node, *refusal) {
-	d, no := c.find(in.text("DBInstanceIdentifier"))
-	if no != nil {
-		return nil, no
-	}
-	if c.state(d) != "available" {
-		return nil, refuse("InvalidDBInstanceState", "Database instance is not in available state.")
-	}
-	changes := map[string]string{}
-	for _, name := range []string{"DBInstanceClass", "AllocatedStorage", "MultiAZ", "BackupRetentionPeriod",
-		"EngineVersion", "Iops"} {
-		if value := in.text(name); value != "" && value != d.values[name] {
-			changes[name] = value
-		}
-	}
-	if prefix := changes["EngineVersion"]; prefix != "" {
-		version := newest(d.values["Engine"], prefix)
-		if version < d.values["EngineVersion"] {
-			return nil, refuse("InvalidParameterCombination", "Cannot upgrade from %s to %s", d.values["EngineVersion"], prefix)
-		}
-		major := func(version string) string { return strings.Split(version, ".")[0] }
-		if major(version) != major(d.values["EngineVersion"]) && !in.flag("AllowMajorVersionUpgrade") {
-			return nil, refuse("InvalidParameterCombination", "The AllowMajorVersionUpgrade flag must be present")
-		}
-		changes["EngineVersion"] = version
-	}
-	in.flag("AllowMajorVersionUpgrade")
-	if size := atoi(changes["AllocatedStorage"]); size > 0 && 10*size < 11*atoi(d.values["AllocatedStorage"]) {
-		return nil, refuse("InvalidParameterCombination", "Invalid storage size for modifying: it must grow by 10 percent")
-	}
-	if !in.flag("ApplyImmediately") {
-		return nil, refuse("InvalidParameterValue", "this fake has no maintenance window")
-	}
-	if password := in.text("MasterUserPassword"); password != "" {
-		d.password = password
-	}
-	if value := in.text("DeletionProtection"); value != "" {
-		d.values["DeletionProtection"] = value // at once
-	}
-	if no := in.rest(); no != nil {
-		return nil, no
-	}
-	if len(changes) > 0 {
-		d.pending, d.until = changes, c.Now().Add(modifyTakes)
-	}
-	return node{tag("DBInstance", c.describe(d))}, nil
-}
-
 func atoi(s string) int {
 	n, _ := strconv.Atoi(s) // only numbers are stored
 	return n
@@ -258,6 +220,8 @@ func (c *Cloud) deleteDatabase(in form) (node, *refusal) {
 		return nil, refuse("DBSnapshotAlreadyExists", "Cannot create the snapshot because a snapshot with the identifier %s already exists.", snapshot)
 	case c.state(d) == "deleting" || c.state(d) == "creating":
 		return nil, refuse("InvalidDBInstanceState", "Instance %s is being created or deleted.", id)
+	case !skip && (d.trouble == "failed" || strings.HasPrefix(d.trouble, "incompatible-")):
+		return nil, refuse("InvalidDBInstanceState", "No final snapshot can be made in the state %s.", d.trouble)
 	}
 	in.flag("DeleteAutomatedBackups")
 	if no := in.rest(); no != nil {

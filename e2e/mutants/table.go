@@ -136,6 +136,14 @@ var Mutants = []Mutant{
 		"slices.SortedFunc(maps.Keys(keys), func(a, b api.ServiceKey) int {\n\t\treturn strings.Compare(a.String(), b.String())\n\t})",
 		"slices.Collect(maps.Keys(keys))\n\t_ = strings.Compare", scenario("TestSameSeedSameHistory")},
 
+	// AWS.
+	{"undo what an operator has set at AWS", "server/steps/managed/change.go",
+		"send, _ = w.kind.Changes(differs, t.Options)",
+		"send, _ = w.kind.Changes(w.kind.WithDefaults(w.options), t.Options)",
+		Finder{"./server/steps/managed", "^TestChanges$", ""}},
+	{"take a refused change for accepted", "server/steps/managed/change.go", "case a.Call == Change && accepted:",
+		"case a.Call == Change:", Finder{"./server/steps/managed", "^TestChanges$", ""}},
+
 	// The agent.
 	{"ignore the stop", "agent/next.go", "case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != \"\":",
 		"case l.Unwanted || l.StopReason != \"\":", scenario("TestRollingDeployKeepsTheMinimum")},

@@ -78,6 +78,7 @@ func startAtAWS(t *testing.T) *atAWS {
 	a.Must("deploy", a.src, "-a", "region")
 	a.cloud = awsfake.New(func() time.Time { return began.Add(600 * time.Since(began)) }) // ten minutes in a second
 	a.cloud.Run = a.run
+	a.cloud.AddParameterGroup("trusting")
 	a.objects = a.serve(a.cloud.Objects("shop", "hidden"))
 	a.In(awsfake.SecretKey).Must("aws", "set", "--region", awsfake.Region, "--endpoint", a.serve(a.cloud),
 		"--access-key", awsfake.AccessKey)

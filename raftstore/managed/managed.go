@@ -130,7 +130,8 @@ type (
 		Asks     bool // AWS is called next
 		// New describes a resource that has no record yet.
 		New *Resource `json:",omitempty"`
-		// Options are those that change, or all of a resource that is still created. Address and Snapshot are as in Resource.
+		// Options are those that AWS has now, or all of a resource that is still created. Address and Snapshot are as in
+		// Resource.
 		Options  map[string]string `json:",omitempty"`
 		Address  string            `json:",omitempty"`
 		Snapshot string            `json:",omitempty"`

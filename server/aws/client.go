@@ -29,7 +29,7 @@ type service interface {
 	List(ctx context.Context) (map[string]steps.Thing, error)
 	// Create may be called again with the same record: it then makes sure that the one that exists is ours.
 	Create(ctx context.Context, r *records.Resource, password string) error
-	// Change applies the options of the record.
+	// Change sends the options of r, which are only those that change. Everything else stays as AWS has it.
 	Change(ctx context.Context, r *records.Resource) error
 	// Delete succeeds if there is nothing any more.
 	Delete(ctx context.Context, r *records.Resource) error

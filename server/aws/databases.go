@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ type databases struct {
 // usableStates are those in which a database works and may be changed. brokenStates do not end by themselves.
 var (
 	usableStates = []string{"available", "storage-optimization"}
-	brokenStates = []string{"failed", "storage-full", "inaccessible-encryption-credentials", "restore-error"}
+	brokenStates = []string{"failed", "inaccessible-encryption-credentials", "restore-error"}
 )
 
 // List implements service.
@@ -56,6 +57,9 @@ func (d *databases) thing(i *types.DBInstance) steps.Thing {
 		Failed:  slices.Contains(brokenStates, state) || strings.HasPrefix(state, "incompatible-"),
 		Foreign: !d.ours(i.TagList), Options: databaseOptions(i),
 	}
+	if p := i.PendingModifiedValues; state == "storage-full" && (p == nil || p.AllocatedStorage == nil) {
+		t.Failed, t.Full = true, true
+	}
 	for _, tag := range i.TagList {
 		if aws.ToString(tag.Key) == tagHolder && !t.Foreign {
 			t.Holder = aws.ToString(tag.Value)
@@ -81,11 +85,13 @@ func databaseOptions(i *types.DBInstance) map[string]string {
 		"version": aws.ToString(i.EngineVersion), "durable": strconv.FormatBool(aws.ToBool(i.MultiAZ)),
 		"backupRetentionPeriod": decimal(i.BackupRetentionPeriod),
 		"deletionProtection":    strconv.FormatBool(aws.ToBool(i.DeletionProtection)),
+		"iops":                  decimal(i.Iops), "maxStorage": decimal(i.MaxAllocatedStorage),
 	}
 	if p := i.PendingModifiedValues; p != nil {
 		for name, value := range map[string]string{
 			"class": aws.ToString(p.DBInstanceClass), "storage": decimal(p.AllocatedStorage),
 			"version": aws.ToString(p.EngineVersion), "backupRetentionPeriod": decimal(p.BackupRetentionPeriod),
+			"iops": decimal(p.Iops),
 		} {
 			if value != "" {
 				out[name] = value
@@ -140,6 +146,7 @@ func (d *databases) Create(ctx context.Context, r *records.Resource, password st
 		BackupRetentionPeriod: whole(o, "backupRetentionPeriod"), PreferredBackupWindow: text(o, "preferredBackupWindow"),
 		CopyTagsToSnapshot: aws.Bool(true), PubliclyAccessible: aws.Bool(false),
 		DBSubnetGroupName: group, VpcSecurityGroupIds: d.SecurityGroups, StorageType: aws.String("gp3"),
+		MaxAllocatedStorage: whole(o, "maxStorage"),
 	}
 	if in.Iops != nil {
 		in.StorageType = aws.String("io2")
@@ -186,21 +193,23 @@ func groupName(subnets []string) string {
 	return fmt.Sprintf("%s%016x", managed.Prefix, h.Sum64())
 }
 
-// Change implements service. It sends only what differs: AWS refuses some values even if they are those it has.
+// Change implements service.
 func (d *databases) Change(ctx context.Context, r *records.Resource) error {
-	found, err := d.api.DescribeDBInstances(ctx, &rds.DescribeDBInstancesInput{DBInstanceIdentifier: &r.ID})
-	if err != nil || len(found.DBInstances) != 1 {
-		return err
-	}
-	o, _ := kindOf(r).Changes(r.Options, databaseOptions(&found.DBInstances[0]))
+	o := r.Options
 	in := &rds.ModifyDBInstanceInput{
 		DBInstanceIdentifier: &r.ID, ApplyImmediately: aws.Bool(true), EngineVersion: text(o, "version"),
 		DBInstanceClass: text(o, "class"), AllocatedStorage: whole(o, "storage"), Iops: whole(o, "iops"),
-		DBParameterGroupName:  text(o, "parameterGroupName"),
+		DBParameterGroupName: text(o, "parameterGroupName"), MaxAllocatedStorage: whole(o, "maxStorage"),
 		BackupRetentionPeriod: whole(o, "backupRetentionPeriod"), PreferredBackupWindow: text(o, "preferredBackupWindow"),
 	}
-	if in.AllocatedStorage != nil {
-		in.Iops = whole(r.Options, "iops")
+	if in.AllocatedStorage != nil || in.Iops != nil {
+		found, err := d.api.DescribeDBInstances(ctx, &rds.DescribeDBInstancesInput{DBInstanceIdentifier: &r.ID})
+		if err != nil {
+			return err
+		}
+		for i := range found.DBInstances {
+			completeStorage(in, &found.DBInstances[i])
+		}
 	}
 	if in.EngineVersion != nil {
 		in.AllowMajorVersionUpgrade = aws.Bool(true)
@@ -211,8 +220,26 @@ func (d *databases) Change(ctx context.Context, r *records.Resource) error {
 	if o["deletionProtection"] != "" {
 		in.DeletionProtection = flag(o, "deletionProtection")
 	}
-	_, err = d.api.ModifyDBInstance(ctx, in)
+	_, err := d.api.ModifyDBInstance(ctx, in)
 	return err
+}
+
+// Storage of the type gp3 has a fixed rate of operations below gp3Large GB, and at least gp3Iops from there on.
+const gp3Large, gp3Iops = 400, 12000
+
+// completeStorage adds what RDS needs with a new size or rate: both together, unless the rate cannot be chosen, and a
+// type of storage that can have the rate.
+func completeStorage(in *rds.ModifyDBInstanceInput, has *types.DBInstance) {
+	in.AllocatedStorage = cmp.Or(in.AllocatedStorage, has.AllocatedStorage)
+	kind := aws.ToString(has.StorageType)
+	provisioned := strings.HasPrefix(kind, "io")
+	large := kind == "gp3" && aws.ToInt32(has.AllocatedStorage) >= gp3Large
+	switch {
+	case in.Iops == nil && (provisioned || large):
+		in.Iops = has.Iops
+	case in.Iops != nil && !provisioned && (!large || *in.Iops < gp3Iops):
+		in.StorageType = aws.String("io2") // as for a new database with iops
+	}
 }
 
 // Delete implements service. The database leaves a snapshot, and its automated backups stay.

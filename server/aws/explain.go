@@ -36,6 +36,7 @@ var advice = []struct {
 	{[]string{"PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException"},
 		"it is in another region; see: slipway aws"},
 	{[]string{"DBSubnetGroupDoesNotCoverEnoughAZs"}, "the subnets must be in two zones; set others: slipway aws set"},
+	{[]string{"DBParameterGroupNotFound"}, "create the group at AWS, or correct parameterGroupName in the manifest"},
 	{[]string{"BucketNotEmpty"}, "it has objects, which the rack does not delete; empty it at AWS first"},
 	{[]string{"InvalidParameterValue", "InvalidParameterCombination"}, "correct the options in the manifest"},
 	{[]string{"InvalidDBInstanceState", "InvalidReplicationGroupState", "InvalidCacheClusterState", "OperationAborted",
@@ -90,6 +91,16 @@ func explainWith(err error, at managed.Account, special map[string]string) error
 		text += " (request " + r.RequestID + ")"
 	}
 	return api.Errorf(api.CodeConflict, "%s", text)
+}
+
+// exceptNoChange drops the error with which RDS and ElastiCache say that they have everything already. They do so
+// after a call whose answer was lost.
+func exceptNoChange(err error) error {
+	if refused, ok := errors.AsType[smithy.APIError](err); ok && refused.ErrorCode() == "InvalidParameterCombination" &&
+		strings.HasPrefix(refused.ErrorMessage(), "No modifications were requested") {
+		return nil
+	}
+	return err
 }
 
 func adviceFor(code string) string {

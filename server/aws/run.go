@@ -240,14 +240,18 @@ func (t *term) call(ctx context.Context, act steps.Act) {
 	err := t.ask(ctx, a, act)
 	if ctx.Err() == nil {
 		lacks, works := errors.AsType[incomplete](err)
-		n := records.NoteResource{ID: act.ID, Accepted: err == nil || works}
+		problem := ""
 		if err != nil {
-			n.Problem = explain(err, a.Account).Error()
+			problem = explain(err, a.Account).Error()
 		}
 		if works {
-			n.Problem = lacks.what + ": " + n.Problem
+			problem = lacks.what + ": " + problem
 		}
-		t.propose(ctx, n)
+		for _, cmd := range act.Answered(err == nil || works, problem) {
+			if !t.propose(ctx, cmd) {
+				break
+			}
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -281,12 +285,17 @@ func (t *term) ask(ctx context.Context, a *account, act steps.Act) error {
 	if act.Call == steps.Delete {
 		return from.Delete(ctx, r)
 	}
+	if act.Call == steps.Change {
+		asked := *r
+		asked.Options = act.Changes
+		r = &asked
+	}
 	r, err := t.withQueue(ctx, r)
 	if err != nil {
 		return err
 	}
 	if act.Call == steps.Change {
-		return from.Change(ctx, r)
+		return exceptNoChange(from.Change(ctx, r))
 	}
 	password, err := t.Secrets.Managed(r)
 	if err != nil {

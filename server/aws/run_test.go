@@ -73,7 +73,7 @@ func (r *rack) release(id api.ReleaseID, resources map[api.ResourceName]map[stri
 	r.apply(state.CreateRelease{Release: api.Release{ID: id, App: "shop", Managed: resources, Services: []api.ServiceSpec{{Name: "web"}}}})
 	d := api.Deployment{ID: "D" + api.DeploymentID(id), App: "shop", Release: id, Status: api.DeployRunning}
 	r.apply(state.CreateDeployment{Deployment: d})
-	d.Status = api.DeploySucceeded
+	d.Status, d.Ended = api.DeploySucceeded, time.Now()
 	r.apply(state.UpdateDeployment{Deployment: d})
 }
 

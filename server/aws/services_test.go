@@ -49,7 +49,7 @@ func everyKind(t *testing.T) {
 	}
 	changes := map[string]map[string]string{
 		"rds-postgres": {"storage": "40", "durable": "true", "version": "17"}, "elasticache-redis": {"class": "cache.t3.small"},
-		"sqs": {"delaySeconds": "5"}, "s3": {"versioning": "true"},
+		"sqs": {"delaySeconds": "5"}, "s3": {"versioning": "true"}, "elasticache-memcached": {"version": "1.6.22"}, "sns": {},
 	}
 	for i, k := range managed.Kinds() {
 		id := managed.NewID("shop", api.ResourceName(k.Type), uint64(i)<<20)
@@ -79,8 +79,9 @@ func everyKind(t *testing.T) {
 			t.Errorf("%s is listed as %+v", k.Type, one)
 		}
 		r.Address = all[id].Address
-		maps.Copy(r.Options, changes[k.Type])
-		must("change", s.Change(t.Context(), r))
+		if r.Options = changes[k.Type]; r.Options != nil {
+			must("change", s.Change(t.Context(), r))
+		}
 		if k.Service == managed.Topics {
 			f.redirect(t, r)
 		}
@@ -138,7 +139,7 @@ func rights(t *testing.T, c *awsfake.Cloud, groups bool) {
 	}
 }
 
-// TestChangesOfADatabase: AWS gets only what differs, and a change that waits for its time counts as done.
+// TestChangesOfADatabase: a change that waits for its time counts as done.
 func TestChangesOfADatabase(t *testing.T) {
 	f := newAccount(t)
 	k, _ := managed.KindOf("postgres", "aws")
@@ -148,7 +149,7 @@ func TestChangesOfADatabase(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.now = f.now.Add(time.Hour)
-	r.Options["class"] = "db.t3.small"
+	r.Options = map[string]string{"class": "db.t3.small"}
 	if err := s.Change(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,7 @@ package aws
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -49,15 +50,16 @@ func (s CLI) setCommand() *cobra.Command {
 			"--access-key, servers look for keys as every program for AWS does: in their environment, in their\n" +
 			"files, and in the role of their machine.\n\n" +
 			"Databases and caches need a network that the nodes of the rack can reach: name two subnets or more,\n" +
-			"and the security groups that let the nodes in.",
+			"and the security groups that let the nodes in. Both stay when you set other keys of the same account\n" +
+			"and region. To remove them, write none.",
 		Example: "  slipway aws set --region eu-west-1 --access-key AK < secret\n" +
 			"  slipway aws set --region eu-west-1 --subnets subnet-0a1b2c3d,subnet-4e5f6a7b --security-groups sg-0a1b2c3d",
 		Run: func(ctx context.Context, _ []string) error { return s.set(ctx, at) },
 	})
 	c.Flags().StringVar(&at.Region, "region", "", "region such as eu-west-1")
 	c.Flags().StringVar(&at.Endpoint, "endpoint", "", "URL of a service with the same API (default: AWS)")
-	c.Flags().StringSliceVar(&at.Subnets, "subnets", nil, "subnets for databases and caches (default: those of AWS)")
-	c.Flags().StringSliceVar(&at.SecurityGroups, "security-groups", nil, "security groups for databases and caches")
+	c.Flags().StringSliceVar(&at.Subnets, "subnets", nil, "subnets for databases and caches, or none")
+	c.Flags().StringSliceVar(&at.SecurityGroups, "security-groups", nil, "their security groups, or none")
 	c.Flags().StringVar(&at.AccessKey, "access-key", "", "ID of the access key")
 	return c
 }
@@ -65,6 +67,11 @@ func (s CLI) setCommand() *cobra.Command {
 func (s CLI) set(ctx context.Context, at managed.Account) error {
 	if at.Region == "" {
 		return shell.Usage("name the region with --region, such as --region eu-west-1")
+	}
+	for _, list := range []*[]string{&at.Subnets, &at.SecurityGroups} {
+		if slices.Equal(*list, []string{"none"}) {
+			*list = []string{}
+		}
 	}
 	if err := at.Check(); err != nil {
 		return shell.Usage("%w", err)
@@ -114,7 +121,8 @@ func (s CLI) show(ctx context.Context, _ []string) error {
 	}
 	return s.Print(at, func() error {
 		if err := s.PrintFields("Region", at.Region, "Account", at.Number, "Endpoint", at.Endpoint, "Access key",
-			at.AccessKey, "Subnets", fmt.Sprint(len(at.Subnets)), "Changed", s.Ago(at.Changed)); err != nil {
+			at.AccessKey, "Subnets", fmt.Sprint(len(at.Subnets)), "Security groups", fmt.Sprint(len(at.SecurityGroups)),
+			"Changed", s.Ago(at.Changed)); err != nil {
 			return err
 		}
 		var rows [][]string

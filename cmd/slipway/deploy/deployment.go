@@ -44,10 +44,16 @@ func (s CLI) WatchDeployment(ctx context.Context, rack *client.Client, app api.A
 	if last.Deployment.Status != api.DeploySucceeded {
 		return s.deploymentFailed(ctx, last)
 	}
-	if idOnly {
-		return s.Println(string(last.Deployment.Release))
+	refused := s.reportUnmet(ctx, rack, last)
+	switch {
+	case idOnly:
+		err = s.Println(string(last.Deployment.Release))
+	case refused != nil && s.JSON:
+		err = s.printWithError(ctx, last.Deployment, refused)
+	default:
+		err = s.Print(last.Deployment, func() error { return s.printURLs(last) })
 	}
-	return s.Print(last.Deployment, func() error { return s.printURLs(last) })
+	return cmp.Or(err, refused)
 }
 
 // printFollowHint tells a user who interrupts the command that the rack continues, and how to follow it again.
@@ -59,16 +65,20 @@ func (s CLI) printFollowHint(what, command string, app api.AppName) {
 func (s CLI) deploymentFailed(ctx context.Context, u api.DeploymentUpdate) error {
 	err := &shell.ExitError{Code: shell.ExitRolledBack, Err: deploymentError(u)}
 	if s.JSON {
-		doc := struct {
-			api.Deployment
-			shell.Failed
-		}{u.Deployment, shell.Failed{Error: s.Problem(ctx, err)}}
-		if err := s.PrintJSON(doc); err != nil {
+		if err := s.printWithError(ctx, u.Deployment, err); err != nil {
 			return err
 		}
 	}
 	s.PrintFailure(s.Err, u.Deployment.Failure)
 	return err
+}
+
+// printWithError prints one JSON document for a deployment and the error that the command ends with.
+func (s CLI) printWithError(ctx context.Context, d api.Deployment, err error) error {
+	return s.PrintJSON(struct {
+		api.Deployment
+		shell.Failed
+	}{d, shell.Failed{Error: s.Problem(ctx, err)}})
 }
 
 // printURLs prints the URLs of the services after a successful deployment.

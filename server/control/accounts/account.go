@@ -52,6 +52,10 @@ func (s Accounts) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document
 	if err := cmd.Account.Check(); err != nil {
 		return nil, pb.Error(err)
 	}
+	old, known := v.Cloud()
+	if known && len(old.Resources) > 0 && cmd.Account.Endpoint == "" { // they cannot move to another one
+		cmd.Account.Endpoint = old.Endpoint
+	}
 	secret := r.GetSecretKey()
 	if len(secret) > secretMax {
 		return nil, pb.Error(api.Errorf(api.CodeInvalid, "the secret key has %d bytes, the limit is %d", len(secret),
@@ -61,8 +65,8 @@ func (s Accounts) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document
 		if cmd.Secret, err = s.Secrets.SealCloud(cmd.Account.AccessKey, cmd.Account.Endpoint, secret); err != nil {
 			return nil, pb.Error(err)
 		}
-	} else if c, ok := v.Cloud(); ok && c.AccessKey == cmd.Account.AccessKey && c.Endpoint == cmd.Account.Endpoint {
-		if secret, err = s.Secrets.Cloud(c); err != nil {
+	} else if known && old.AccessKey == cmd.Account.AccessKey && old.Endpoint == cmd.Account.Endpoint {
+		if secret, err = s.Secrets.Cloud(old); err != nil {
 			return nil, pb.Error(err)
 		}
 	}
@@ -74,10 +78,27 @@ func (s Accounts) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document
 			return nil, pb.Error(err)
 		}
 	}
+	keepNetwork(&cmd.Account, old)
 	if _, err := s.Propose(ctx, s.Request(ctx, r.GetRequestId()), "aws", cmd); err != nil {
 		return nil, pb.Error(err)
 	}
 	return s.GetAWS(ctx, nil)
+}
+
+// keepNetwork gives new settings the subnets and security groups that they do not name. These exist only in one region
+// of one account. old is nil if there were no settings.
+func keepNetwork(at *managed.Account, old *records.Cloud) {
+	was := managed.Account{}
+	if old != nil && old.Region == at.Region && old.Endpoint == at.Endpoint && old.Number == at.Number {
+		was = old.Account
+	}
+	keep := func(named, before []string) []string {
+		if named == nil {
+			return before
+		}
+		return append([]string(nil), named...) // the log has no empty lists
+	}
+	at.Subnets, at.SecurityGroups = keep(at.Subnets, was.Subnets), keep(at.SecurityGroups, was.SecurityGroups)
 }
 
 // RemoveAWS makes the rack leave AWS alone. It is refused while something is held there or asked for, and while a pool

@@ -11,6 +11,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 	"slipway/server/control/releases"
+	"slipway/server/steps/managed"
 )
 
 // ListDeployments lists the deployments of an app, newest first.
@@ -102,6 +103,9 @@ func (s Processes) deploymentUpdate(v *state.View, d *api.Deployment) (api.Deplo
 	}
 	update.Release = releases.ReleaseInfo(v, a, release)
 	update.Release.Manifest = ""
+	if d.Status == api.DeploySucceeded && d.Release == a.Release {
+		update.Unmet = managed.Unmet(v, a)
+	}
 	for i := range release.Services {
 		update.Services = append(update.Services, serviceInfo(v, a.Name, release, &release.Services[i]))
 	}

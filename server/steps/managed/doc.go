@@ -7,5 +7,5 @@
 //	                   deleting → gone
 //
 // A record with the name of the resource is in the state before AWS is called. A call that may have been lost is made
-// again with the same name.
+// again with the same name. The options in a record are those that AWS has accepted; wishes stay in the release.
 package managed

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -38,6 +39,8 @@ type Thing struct {
 	State string // in the words of AWS
 	// Usable means that it works and may be changed. Failed means that it never will without help.
 	Usable, Failed bool
+	// Full means that it has failed because its storage is full. More storage is the one change that AWS accepts then.
+	Full bool
 	// Address is its URL without a password; "" until AWS knows it.
 	Address string
 	// Options are those that AWS tells. A change that waits for its time counts as done.
@@ -63,6 +66,8 @@ type Act struct {
 	Command state.Command
 	ID      string
 	Call    Call
+	// Changes are the options that a call to change sends. The record gets them only when AWS has accepted them.
+	Changes map[string]string
 }
 
 // step is the state of one decision.
@@ -98,6 +103,7 @@ type want struct {
 	options map[string]string
 	// active means that the release is in force. A release that may still go back changes nothing that exists.
 	active bool
+	since  time.Time // when it came into force
 }
 
 // wanted lists what the releases of all apps ask for: those in force, and those that are being deployed.
@@ -116,7 +122,7 @@ func wanted(v *state.View) (all []want) {
 				kind, known := managed.KindOf(options["type"], "")
 				delete(options, "type")
 				if known {
-					all = append(all, want{a, name, kind, options, id == a.Release})
+					all = append(all, want{a, name, kind, options, id == a.Release, activeSince(v, a)})
 				}
 			}
 		}
@@ -136,12 +142,8 @@ func (s *step) want(w want) {
 		s.acts = append(s.acts, Act{ID: r.ID,
 			Command: records.NoteResource{ID: r.ID, State: r.State, Problem: r.Problem, Used: true}})
 	case r.Phase == managed.Ready && w.active && r.Type == w.kind.Type:
-		thing, listed := s.thing(r)
-		if !listed || !thing.Usable {
-			return // AWS refuses changes now
-		}
-		if changes, _ := w.kind.Changes(w.options, present(r, thing)); len(changes) > 0 {
-			s.move(r, managed.Changing, Change, records.MoveResource{Options: changes})
+		if t, listed := s.thing(r); listed && s.list(r).Began.After(w.since) {
+			s.change(r, t, w)
 		}
 	}
 }
@@ -168,14 +170,15 @@ func (s *step) create(w want) {
 		Command: records.MoveResource{ID: id, To: managed.Creating, Asks: call != "", New: one}})
 }
 
-// Missing returns the services of AWS that releases want something new of.
+// Missing returns the services of AWS that releases want something new or different of.
 func Missing(v *state.View) (services []managed.Service) {
 	c, ok := v.Cloud()
 	if !ok {
 		return nil
 	}
 	for _, w := range wanted(v) {
-		if c.Find(w.app, w.name) == nil {
+		r := c.Find(w.app, w.name)
+		if r == nil || w.active && len(w.differs(r)) > 0 {
 			services = append(services, w.kind.Service)
 		}
 	}
@@ -186,16 +189,6 @@ func Missing(v *state.View) (services []managed.Service) {
 func (a Act) creates(w want) bool {
 	m, ok := a.Command.(records.MoveResource)
 	return ok && m.New != nil && m.New.App == w.app.Name && m.New.Name == w.name
-}
-
-// present returns the options that the rack has asked for last. Only the version is that of AWS, which raises it.
-// Whatever else somebody has changed there stays.
-func present(r *records.Resource, t Thing) map[string]string {
-	options := maps.Clone(r.Options)
-	if v := t.Options["version"]; v != "" && options != nil {
-		options["version"] = v
-	}
-	return options
 }
 
 // thing returns a resource as AWS lists it. listed is false if it does not, or if its list is not known.
@@ -238,21 +231,26 @@ func (s *step) look(r *records.Resource) {
 			s.note(r, records.Lost, fmt.Sprintf(
 				"somebody has deleted it at AWS; to get a new, empty one run: slipway resources delete %s -a %s", r.Name, r.App))
 		}
+	case r.Phase == managed.Changing:
+		s.changing(r, t, l, settled)
 	case t.Failed:
-		s.note(r, t.State, fmt.Sprintf("AWS says that it is %s; look at %s in the console of AWS", t.State, r.ID))
+		s.note(r, t.State, failure(r, t))
 	case r.Phase == managed.Creating && t.Usable && t.Address != "" && r.Accepted:
 		s.move(r, managed.Ready, "", records.MoveResource{Address: t.Address})
-	case r.Phase == managed.Changing && t.Usable && r.Accepted && l.Began.After(r.Asked):
-		s.move(r, managed.Ready, "", records.MoveResource{})
-	case r.Phase == managed.Changing && t.Usable && !r.Accepted && settled:
-		s.move(r, managed.Changing, Change, records.MoveResource{Options: s.wishes(r)})
 	case r.Phase == managed.Ready:
 		s.note(r, t.State, cmp.Or(drift(r, t), s.stuck(r, t)))
-	case r.Phase == managed.Creating || r.Accepted: // whatever was the reply, AWS has it
+	default: // whatever was the reply, AWS has it
 		s.note(r, t.State, "")
-	default:
-		s.note(r, t.State, r.Problem)
 	}
+}
+
+// failure says what to do about a resource that does not work.
+func failure(r *records.Resource, t Thing) string {
+	if size, err := strconv.Atoi(t.Options["storage"]); err == nil && t.Full {
+		return fmt.Sprintf("its storage of %d GB is full; write storage: %d or more in its options in the manifest, and deploy",
+			size, (11*size+9)/10) // AWS adds no less than a tenth
+	}
+	return fmt.Sprintf("AWS says that it is %s; look at %s in the console of AWS", t.State, r.ID)
 }
 
 // end deletes a resource, and forgets it when AWS has not listed it for long enough: a call to create it may have been
@@ -273,7 +271,8 @@ func drift(r *records.Resource, t Thing) string {
 	var differs []string
 	for _, name := range slices.Sorted(maps.Keys(t.Options)) {
 		want, is := r.Options[name], t.Options[name]
-		if want == "" || is == want || name == "version" { // AWS raises it by itself
+		raised := name == "version" || name == "storage" && r.Options["maxStorage"] != "" // by AWS itself
+		if want == "" || is == want || raised {
 			continue
 		}
 		differs = append(differs, fmt.Sprintf("%s is %s, not %s", name, cmp.Or(is, "unset"), want))
@@ -285,31 +284,14 @@ func drift(r *records.Resource, t Thing) string {
 		strings.Join(differs, ", "))
 }
 
-// wishes returns the options that a release wants now of a resource: those of the release that is being deployed, as
-// long as the resource does not exist.
+// wishes returns the options for a resource that does not exist yet: those of the release that is being deployed.
 func (s *step) wishes(r *records.Resource) (options map[string]string) {
 	for _, w := range s.wants {
-		if s.cloud.Find(w.app, w.name) != r || w.kind.Type != r.Type {
-			continue
-		}
-		if r.Phase == managed.Creating {
+		if s.cloud.Find(w.app, w.name) == r && w.kind.Type == r.Type {
 			options = w.kind.WithDefaults(w.options)
-		} else if w.active {
-			options = w.options
 		}
 	}
 	return options
-}
-
-// stuck says which wishes of the release in force AWS cannot fulfil.
-func (s *step) stuck(r *records.Resource, t Thing) string {
-	for _, w := range s.wants {
-		if w.active && s.cloud.Find(w.app, w.name) == r {
-			_, stuck := w.kind.Changes(w.options, present(r, t))
-			return strings.Join(stuck, "; ")
-		}
-	}
-	return ""
 }
 
 // note records what AWS says, if that is new.
@@ -321,9 +303,15 @@ func (s *step) note(r *records.Resource, word, problem string) {
 
 // move adds an act. m has what else changes.
 func (s *step) move(r *records.Resource, to managed.Phase, call Call, m records.MoveResource) {
+	s.add(r, to, Act{Call: call}, m)
+}
+
+// add completes an act and adds it, unless the resource has one.
+func (s *step) add(r *records.Resource, to managed.Phase, act Act, m records.MoveResource) {
 	if slices.ContainsFunc(s.acts, func(a Act) bool { return a.ID == r.ID }) {
 		return // one after the other
 	}
-	m.ID, m.From, m.To, m.Asks = r.ID, r.Phase, to, call != ""
-	s.acts = append(s.acts, Act{ID: r.ID, Call: call, Command: m})
+	m.ID, m.From, m.To, m.Asks = r.ID, r.Phase, to, act.Call != ""
+	act.ID, act.Command = r.ID, m
+	s.acts = append(s.acts, act)
 }

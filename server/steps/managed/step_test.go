@@ -22,7 +22,8 @@ type play struct {
 	things   map[string]Thing
 	releases int
 	ids      *api.IDs
-	away     bool // AWS gives no lists
+	away     bool   // AWS gives no lists
+	refusal  string // what AWS answers to calls; "" if it accepts them
 }
 
 func (p *play) apply(cmd state.Command) {
@@ -48,7 +49,7 @@ func (p *play) release(args []datadriven.CmdArg, ends bool) {
 	p.apply(state.CreateRelease{Release: r})
 	d := api.Deployment{ID: "D" + api.DeploymentID(r.ID), App: "shop", Release: r.ID, Status: api.DeployRunning}
 	p.apply(state.CreateDeployment{Deployment: d})
-	if d.Status = api.DeploySucceeded; ends {
+	if d.Status, d.Ended = api.DeploySucceeded, p.now.Add(time.Millisecond); ends {
 		p.apply(state.UpdateDeployment{Deployment: d})
 	}
 }
@@ -71,6 +72,9 @@ func (p *play) aws(args []datadriven.CmdArg) {
 	r := p.record(args[0].Key)
 	t := Thing{State: args[1].Key, Options: map[string]string{}}
 	t.Usable, t.Failed, t.Foreign = t.State == "available", t.State == "failed", t.State == "foreign"
+	if t.State == "storage-full" {
+		t.Failed, t.Full = true, true
+	}
 	if t.Holder = r.Holder(); t.Usable {
 		t.Address = "postgres://" + r.ID + ":5432/app"
 	}
@@ -100,9 +104,12 @@ func (p *play) pass(d time.Duration, lost bool) string {
 			if a.Call == "" {
 				continue
 			}
-			fmt.Fprintf(&out, "AWS is asked to %s %s\n", a.Call, a.ID)
-			if !lost {
-				p.apply(records.NoteResource{ID: a.ID, Accepted: true})
+			fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprintf("AWS is asked to %s %s %s", a.Call, a.ID, managed.Describe(a.Changes))))
+			if lost {
+				continue
+			}
+			for _, cmd := range a.Answered(p.refusal == "", p.refusal) {
+				p.apply(cmd)
 			}
 		}
 	}
@@ -120,21 +127,39 @@ func (p *play) picture() string {
 			fmt.Fprintln(&out, "  version", r.Options["version"])
 		}
 	}
+	a, _ := p.state.View().App("shop")
+	for _, u := range Unmet(p.state.View(), a) {
+		fmt.Fprintf(&out, "  %s: %s\n", u.Status, u.Text)
+	}
 	return out.String()
 }
 
-// TestStep plays the transcript.
-func TestStep(t *testing.T) {
+// TestStep plays the life of a database.
+func TestStep(t *testing.T) { playFile(t, "testdata/step.txt") }
+
+// TestChanges plays changes of the manifest, of operators, and those that AWS refuses.
+func TestChanges(t *testing.T) { playFile(t, "testdata/changes.txt") }
+
+func playFile(t *testing.T, file string) {
 	p := &play{t: t, state: state.New(), now: time.Unix(1e9, 0), things: map[string]Thing{}, ids: api.NewIDs(1)}
 	p.apply(records.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
 	p.apply(state.CreateApp{App: api.App{Name: "shop"}})
-	datadriven.RunTest(t, "testdata/step.txt", func(t *testing.T, d *datadriven.TestData) string {
+	datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
 		p.t = t
 		switch d.Cmd {
 		case "release", "try":
 			p.release(d.CmdArgs, d.Cmd == "release")
 		case "away", "back":
 			p.away = d.Cmd == "away"
+		case "answer": // the next lines are the refusal
+			p.refusal = d.Input
+		case "merged": // as older servers ask for a change: the record has the options before AWS agrees
+			r := p.record(d.CmdArgs[0].Key)
+			m := records.MoveResource{ID: r.ID, From: r.Phase, To: managed.Changing, Asks: true, Options: map[string]string{}}
+			for _, a := range d.CmdArgs[1:] {
+				m.Options[a.Key] = a.Vals[0]
+			}
+			p.apply(m)
 		case "aws":
 			p.aws(d.CmdArgs)
 		case "forget": // as if the rack was restored from an old backup
