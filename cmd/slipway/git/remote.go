@@ -2,11 +2,11 @@ package git
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
+	"path"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,102 +28,108 @@ func (s CLI) gitCommand() *cobra.Command {
 			"deploy a branch, push it there: git push slipway main",
 	})
 	c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
-	c.AddCommand(
-		s.NewCommand(shell.Command{
-			Use: "remote [NAME]", Short: "Add a remote that deploys what you push", Args: shell.Between(0, 1),
-			Long: "Add a remote to the repository of the current directory. A branch that you push there is deployed, with the\n" +
-				"files of its newest commit. If the deployment fails, git refuses the push, so you can repeat it.",
-			Example: "  slipway git remote\n  slipway git remote staging -a shop-staging",
-			Run:     s.remote,
-		}),
-		s.receiveCommand(),
-	)
+	c.AddCommand(s.remoteCommand(), s.serveCommand(), s.receiveCommand())
 	return c
 }
 
-// hook is the hook of the remote. The program may have moved since.
-const hook = `#!/bin/sh
-# Deploys what is pushed; written by: slipway git remote
-slipway=%s
-[ -x "$slipway" ] || slipway=slipway
-exec "$slipway" git receive --app %s%s -- %s
-`
+func (s CLI) remoteCommand() *cobra.Command {
+	branch := ""
+	c := s.NewCommand(shell.Command{
+		Use: "remote [NAME]", Short: "Add a remote that deploys what you push", Args: shell.Between(0, 1),
+		Long: "Add a remote to the repository of the current directory, or repair it. It remembers the app, the rack and\n" +
+			"one branch. If you push that branch, the files of its newest commit are deployed. The push succeeds only\n" +
+			"if the commit is live. A commit that does not contain the live one needs git push --force.",
+		Example: "  slipway git remote\n  slipway git remote staging -a shop-staging --branch develop",
+		Run: func(ctx context.Context, args []string) error {
+			return s.remote(ctx, cmp.Or(shell.First(args), "slipway"), branch)
+		},
+	})
+	c.Flags().StringVar(&branch, "branch", "", "the branch that deploys (default: main, master, or the current one)")
+	return c
+}
 
-// remote creates the repository behind a remote, and adds the remote.
-func (s CLI) remote(ctx context.Context, args []string) error {
-	name := "slipway"
-	if len(args) > 0 {
-		name = args[0]
-	}
-	common, err := s.git(ctx, "rev-parse", "--path-format=absolute", "--git-common-dir")
+// remote adds a remote, or writes it anew. What is not named stays as it is.
+func (s CLI) remote(ctx context.Context, name, branch string) error {
+	prefix, err := s.git(ctx, "rev-parse", "--show-prefix")
 	if err != nil {
 		return fmt.Errorf("%w; to make this directory a repository, run: git init", err)
 	}
-	prefix, err := s.git(ctx, "rev-parse", "--show-prefix")
+	t, err := s.existing(ctx, name)
 	if err != nil {
 		return err
 	}
-	app, err := s.AppIn(".")
-	if err != nil {
-		return err
-	}
-	dir := filepath.Join(common, "slipway", string(app)+".git")
-	if s.RackFlag != "" {
-		dir = filepath.Join(common, "slipway", s.RackFlag, string(app)+".git")
-	}
-	if is, err := s.git(ctx, "remote", "get-url", name); err == nil && is != dir {
-		return api.Errorf(api.CodeConflict, "the remote %s leads to %s; choose another name: slipway git remote NAME", name,
-			shell.OneLine(is))
-	}
-	if err := s.createRemote(ctx, dir, common, app, prefix); err != nil {
-		return err
-	}
-	if _, err := s.git(ctx, "remote", "get-url", name); err != nil {
-		if _, err := s.git(ctx, "remote", "add", name, dir); err != nil {
+	if t.app == "" {
+		if t.app, err = s.AppIn("."); err != nil {
 			return err
 		}
 	}
-	return s.Print(map[string]string{"remote": name, "app": string(app)}, func() error {
-		return s.Println(fmt.Sprintf("To deploy %s, push a branch: git push %s main", app, name))
+	if prefix != "" || t.dir == "" {
+		t.dir = path.Clean(prefix)
+	}
+	if t.branch = cmp.Or(branch, t.branch); t.branch == "" {
+		t.branch = s.mainBranch(ctx)
+	}
+	if _, err := s.git(ctx, "check-ref-format", branches+t.branch); err != nil {
+		return shell.Usage("%q is not the name of a branch; write it as: --branch main", t.branch)
+	}
+	if t.rack == "" && t.addr == "" {
+		if err := s.chooseRack(&t); err != nil && s.RackFlag != "" { // else the first push chooses it
+			t.rack = s.RackFlag // the login may follow
+		}
+	}
+	if err := s.save(ctx, name, t); err != nil {
+		return err
+	}
+	doc := map[string]string{"remote": name, "app": string(t.app), "branch": t.branch, "rack": cmp.Or(t.rack, t.addr)}
+	return s.Print(doc, func() error {
+		return s.Println(fmt.Sprintf("To deploy %s, push: git push %s %s", t.describe(), name, t.branch))
 	})
 }
 
-// createRemote creates a bare repository that shares the objects of the user's own, or writes its hook anew.
-func (s CLI) createRemote(ctx context.Context, dir, common string, app api.AppName, prefix string) error {
-	for _, args := range [][]string{
-		{"init", "--quiet", "--bare", dir},
-		{"-C", dir, "config", "receive.shallowUpdate", "true"}, // CI systems often clone only the newest commit
-	} {
-		if _, err := s.git(ctx, args...); err != nil {
-			return err
-		}
+// existing returns what a remote deploys; nothing if there is no remote with this name. It is an error if the remote
+// leads elsewhere than the flags say.
+func (s CLI) existing(ctx context.Context, name string) (t target, err error) {
+	url, missing := s.git(ctx, "config", "--get", "remote."+name+".url")
+	if missing != nil {
+		return t, nil
 	}
-	alternates := filepath.Join(dir, "objects", "info", "alternates")
-	if err := os.WriteFile(alternates, []byte(filepath.Join(common, "objects")+"\n"), 0o644); err != nil {
-		return err
+	command, _ := s.git(ctx, "config", "--get", "remote."+name+".receivepack") // most remotes have none
+	t, ours := targetIn(command)
+	if !ours {
+		t, ours = s.targetOfRepository(ctx, url)
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return err
+	if ours {
+		url = t.describe()
 	}
-	rack := ""
-	if s.RackFlag != "" {
-		rack = " --rack " + quote(s.RackFlag)
+	if !ours || s.AppFlag != "" && s.AppFlag != string(t.app) ||
+		s.RackFlag != "" && s.RackFlag != cmp.Or(t.rack, t.addr, s.RackFlag) {
+		return t, api.Errorf(api.CodeConflict,
+			"the remote %s leads to %s; choose another name: slipway git remote NAME, or first run: git remote remove %s",
+			name, shell.OneLine(url), name)
 	}
-	if prefix == "" {
-		prefix = "."
-	}
-	text := fmt.Sprintf(hook, quote(program), quote(string(app)), rack, quote(prefix))
-	return os.WriteFile(filepath.Join(dir, "hooks", "pre-receive"), []byte(text), 0o755)
+	return t, nil
 }
 
-// quote quotes a word for a shell.
-func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+// mainBranch returns the branch that deploys if nobody names one.
+func (s CLI) mainBranch(ctx context.Context) string {
+	for _, name := range []string{"main", "master"} {
+		if _, err := s.git(ctx, "show-ref", "--verify", branches+name); err == nil {
+			return name
+		}
+	}
+	current, _ := s.git(ctx, "symbolic-ref", "--short", "HEAD") // CI systems often check out no branch
+	return cmp.Or(current, "main")
+}
 
 // git runs git in the current directory, and returns what it prints.
 func (s CLI) git(ctx context.Context, args ...string) (string, error) {
+	return s.gitWith(ctx, "", args...)
+}
+
+// gitWith is git with a standard input.
+func (s CLI) gitWith(ctx context.Context, input string, args ...string) (string, error) {
 	c := exec.CommandContext(ctx, "git", args...)
-	c.Env = s.Environ()
+	c.Env, c.Stdin = s.Environ(), strings.NewReader(input)
 	var said bytes.Buffer
 	c.Stderr = &said
 	out, err := c.Output()

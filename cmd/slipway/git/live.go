@@ -1,0 +1,69 @@
+package git
+
+import (
+	"context"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/client"
+)
+
+// live is the commit that an app runs, or is about to run.
+type live struct {
+	commit string // "" if there is none, or it is not known
+	// exact means that a push of this commit has nothing to do: the app runs just its files, and no service is down.
+	exact bool
+}
+
+// liveOf asks the rack which commit an app runs.
+func liveOf(ctx context.Context, rack *client.Client, name api.AppName) (live, error) {
+	app, err := rack.App(ctx, name)
+	if api.CodeOf(err) == api.CodeNotFound || err == nil && app.Deployment == "" {
+		return live{}, nil
+	}
+	if err != nil {
+		return live{}, err
+	}
+	d, err := rack.Deployment(ctx, name, string(app.Deployment))
+	if err != nil {
+		return live{}, err
+	}
+	id := app.Release
+	if d.Status == api.DeployRunning {
+		id = d.Release
+	}
+	if id == "" {
+		return live{}, nil
+	}
+	release, err := rack.Release(ctx, name, string(id))
+	if err != nil || release.Build == "" {
+		return live{}, err
+	}
+	b, err := rack.Build(ctx, name, string(release.Build))
+	if err != nil || !objectRule.MatchString(b.GitSHA) { // clients may write anything there
+		return live{}, err
+	}
+	// A build with uncommitted files has the commit too, but not in its description.
+	words := strings.Fields(b.Description)
+	whole := len(words) > 1 && words[1] == b.GitSHA[:10]
+	return live{b.GitSHA, whole && d.Status.Ended() && app.Status != "deleting" && len(app.Down.All()) == 0}, nil
+}
+
+// objectFor returns what git is told that the branch points at; "" for nothing. Git refuses a push that lacks it, and
+// sends none that equals it. If the commit has to be deployed again, this is a tag for it, which has no name in the
+// repository: it has the same history, but equals no commit.
+func (s CLI) objectFor(ctx context.Context, l live, format string) (string, error) {
+	switch {
+	case (len(l.commit) == 64) != (format == "sha256"): // of another repository
+		return "", nil
+	case l.commit == "" || l.exact || !s.has(ctx, l.commit):
+		return l.commit, nil
+	}
+	return s.gitWith(ctx, "object "+l.commit+"\ntype commit\ntag live\ntagger slipway <> 0 +0000\n\n", "mktag")
+}
+
+// has reports whether the repository has a commit.
+func (s CLI) has(ctx context.Context, commit string) bool {
+	_, err := s.git(ctx, "cat-file", "-e", commit+"^{commit}")
+	return err == nil
+}
