@@ -38,3 +38,32 @@ func TestStartOnATerminal(t *testing.T) {
 		}
 	}
 }
+
+// TestStartSaysWhenItIsNotInStep: somebody else deploys the app, and later a build of the developer fails.
+func TestStartSaysWhenItIsNotInStep(t *testing.T) {
+	c := newCLI(t)
+	t.Chdir(c.app("shop", "web"))
+	c.write("shop/Dockerfile", "FROM base\nCOPY . /app\n")
+	p := newTerminal(t, 24, 200)
+	j := c.start(p.tty, p.tty, "start")
+	p.screen.await(t, "in step, ")
+	c.must("env", "set", "A=b", "--promote")
+	c.write("shop/page", "edited")
+	p.screen.await(t, "page in step after ")
+	if text := p.screen.String(); strings.Contains(text, "not in step") {
+		t.Errorf("after a change of the environment:\n%q", text)
+	}
+	c.must("deploy")
+	p.screen.await(t, "not in step: web runs release R")
+	p.screen.await(t, "which was not built here, and gets no files; run slipway start again")
+	j.cancel()
+	j.end(t)
+
+	p = newTerminal(t, 24, 200)
+	j = c.start(p.tty, p.tty, "start", "--yes")
+	p.screen.await(t, "in step, ")
+	c.app("shop", "crash")
+	p.screen.await(t, "not in step: the last build was not deployed")
+	j.cancel()
+	j.end(t)
+}

@@ -70,10 +70,21 @@ func TestStart(t *testing.T) {
 	if now := live(); !slices.Equal(now, first) {
 		t.Errorf("edits have replaced the process: %q, then %q", first, now)
 	}
+	// A new process of the same build gets the earlier edits, and later ones.
+	r.Must("env", "set", "A=b", "--promote", "-a", "hello")
+	r.Must("restart", "-a", "hello") // in case the app does not use the variable
+	serves := func(text string) {
+		t.Helper()
+		r.Await("the page "+text, time.Minute, func() (string, bool) {
+			return out.String(), !slices.Contains(live(), first[0]) && r.get("hello") == text
+		})
+	}
+	serves("three")
+	write("index.html", "four")
+	serves("four")
+	first = live()
 	write("Dockerfile", "FROM busybox\nCOPY . /www\nCMD [\"httpd\", \"-f\", \"-p\", \"3000\", \"-h\", \"/www\"]\n")
-	r.Await("the new image", time.Minute, func() (string, bool) {
-		return out.String(), !slices.Contains(live(), first[0]) && r.get("hello") == "three"
-	})
+	serves("four") // from the new image
 	write("more.html", "more")
 	says("more.html in step")
 	stop(syscall.SIGINT)

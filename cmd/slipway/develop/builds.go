@@ -2,6 +2,7 @@ package develop
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"slipway/api"
@@ -15,17 +16,17 @@ import (
 // build is a build of the app, and what has changed since it began.
 type build struct {
 	plan    *plan
-	release api.ReleaseID // "" until it has ended
+	id      api.BuildID // "" until it has ended
 	changes []diff.Change
 }
 
-// released tells the release of a build, before it is deployed.
+// released tells the ID of a build, before it is deployed.
 type released struct {
-	build   *build
-	release api.ReleaseID
+	build *build
+	id    api.BuildID
 }
 
-// buildsMax is how many builds are remembered. Processes of older ones are about to end.
+// buildsMax is how many builds are remembered. The one that was deployed last is among them.
 const buildsMax = 3
 
 // readFiles reads everything again, with the present manifest and ignore lists, and returns the plan.
@@ -84,7 +85,8 @@ func (s *session) newBuild(ctx context.Context) error {
 	b := &build{plan: plan}
 	s.builds, s.building = append(s.builds, b), true
 	if len(s.builds) > buildsMax {
-		s.builds = s.builds[1:]
+		oldest := slices.IndexFunc(s.builds, func(b *build) bool { return b != s.deployed })
+		s.builds = slices.Delete(s.builds, oldest, oldest+1)
 	}
 	noCache := s.flags.noCache && !s.live
 	s.tasks.Go(func() { s.built <- s.buildAndPromote(ctx, b, noCache) })
@@ -107,7 +109,7 @@ func (s *session) buildAndPromote(ctx context.Context, b *build, noCache bool) e
 	if err != nil {
 		return err
 	}
-	s.released <- released{b, made.Release}
+	s.released <- released{b, made.ID}
 	return d.AfterBuild(ctx, s.rack, s.app, made, deploy.PromoteFlags{Wait: true})
 }
 
@@ -125,7 +127,10 @@ func (s *session) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b := &build{plan: plan, release: info.Release}
+	b := &build{plan: plan}
+	if b.id, err = s.buildOf(ctx, info.Release); err != nil {
+		return err
+	}
 	for _, e := range s.files.List() {
 		b.changes = append(b.changes, diff.Change{Before: tree.Entry{Path: e.Path, Type: e.Type, Mode: e.Mode}, After: e})
 	}
@@ -146,7 +151,10 @@ func (s *session) rebuild(ctx context.Context, why string) error {
 
 // afterBuild handles the end of a build. If it failed, the processes of the last one stay.
 func (s *session) afterBuild(ctx context.Context, failed error) error {
-	s.building, s.failed = false, failed != nil
+	s.building, s.failed, s.outdated = false, failed != nil, true
+	if failed == nil {
+		s.deployed = s.builds[len(s.builds)-1]
+	}
 	for _, f := range s.followers { // those that stay
 		f.held, f.pending = nil, diff.Merge(append(f.held, f.pending...))
 	}

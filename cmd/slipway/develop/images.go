@@ -58,6 +58,16 @@ func readPlan(m source.ManifestFile, files *source.Files, env map[string]string)
 	return p, nil
 }
 
+// imageOf returns the image of a service; nil if it is not built from the files.
+func (p *plan) imageOf(service api.ServiceName) *image {
+	for _, i := range p.images {
+		if i.service == service {
+			return i
+		}
+	}
+	return nil
+}
+
 func readImage(s *manifest.Service, files *source.Files, env map[string]string) (*image, error) {
 	b := s.Spec.Build
 	i := &image{service: s.Spec.Name, context: path.Clean(filepath.ToSlash(cmp.Or(b.Path, "."))),

@@ -12,7 +12,6 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/deploy"
-	"slipway/cmd/slipway/shell"
 )
 
 // leaveMax limits the wait for the end of the app.
@@ -33,10 +32,11 @@ type presence struct {
 func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, yes bool) (*presence, error) {
 	before, err := rack.App(ctx, app)
 	created := api.CodeOf(err) == api.CodeNotFound
-	if err == nil && !yes {
-		if err := s.confirm(ctx, rack, before); err != nil {
-			return nil, err
-		}
+	if err == nil {
+		err = s.confirm(ctx, rack, before, yes)
+	}
+	if err != nil && !created {
+		return nil, err
 	}
 	if err := deploy.New(s.Shell).EnsureApp(ctx, rack, app); err != nil {
 		return nil, err
@@ -97,23 +97,6 @@ func (s CLI) stay(ctx context.Context, rack *client.Client, p *presence, created
 
 // errAway is the reason for the end if the rack did not wait any longer.
 var errAway = errors.New("the connection was lost, and the rack has ended the app meanwhile; run slipway start again")
-
-// confirm asks before an app that others may use gets the code of a developer. Without a terminal, nobody is asked.
-func (s CLI) confirm(ctx context.Context, rack *client.Client, app api.AppInfo) error {
-	if app.Release == "" || shell.Terminal(s.In) == nil {
-		return nil
-	}
-	release, err := rack.Release(ctx, app.Name, string(app.Release))
-	if err != nil || release.Description == deploy.ForDevelopment {
-		return err
-	}
-	services, err := rack.Services(ctx, app.Name)
-	if err != nil || !slices.ContainsFunc(services, func(s api.ServiceInfo) bool { return s.Ready > 0 }) {
-		return err
-	}
-	return s.Confirm(ctx, fmt.Sprintf("%s runs release v%d on this rack. Replace it while you work?", app.Name,
-		release.Number))
-}
 
 // leave returns the app to what it was.
 func (s CLI) leave(p *presence) error {

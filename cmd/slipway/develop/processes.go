@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,7 +19,7 @@ const sendMax = time.Minute
 
 // refresh finds new processes. They get what has changed since the build of their image.
 func (s *session) refresh(ctx context.Context) error {
-	if s.flags.noSync {
+	if s.flags.noSync || !s.outdated {
 		return nil
 	}
 	list, err := s.rack.Processes(ctx, client.ProcessFilter{App: s.app})
@@ -26,36 +27,57 @@ func (s *session) refresh(ctx context.Context) error {
 		return err
 	}
 	running := map[api.ProcessID]*follower{}
+	s.stranger = nil
 	for _, p := range list {
-		if p.Kind != api.KindService || p.Started.IsZero() {
+		if p.Kind != api.KindService || p.Started.IsZero() || !p.Ended.IsZero() {
 			continue
 		}
 		f, ok := s.followers[p.ID]
 		if !ok {
-			f = s.newFollower(p)
+			if f, err = s.newFollower(ctx, p); err != nil {
+				return err
+			}
 		}
 		if f != nil {
 			running[p.ID] = f
+		} else if s.builds[len(s.builds)-1].plan.imageOf(p.Service) != nil {
+			s.stranger = fmt.Errorf("%s runs release %s, which was not built here, and gets no files; run slipway start again",
+				p.Service, p.Release)
 		}
 	}
-	s.followers = running
+	s.followers, s.outdated = running, false
 	return nil
 }
 
-// newFollower returns the follower for a process; nil if none of the builds made its image.
-func (s *session) newFollower(p api.ProcessInfo) *follower {
-	for _, b := range s.builds {
-		if b.release == "" || b.release != p.Release && b.release != p.KeptFrom {
-			continue
+// newFollower returns the follower for a process; nil if none of the builds made its image. A build may have many
+// releases: each change of the environment makes one.
+func (s *session) newFollower(ctx context.Context, p api.ProcessInfo) (*follower, error) {
+	for _, release := range []api.ReleaseID{p.KeptFrom, p.Release} {
+		id, err := s.buildOf(ctx, release)
+		if err != nil {
+			return nil, err
 		}
-		for _, i := range b.plan.images {
-			if i.service == p.Service {
+		for _, b := range s.builds {
+			if i := b.plan.imageOf(p.Service); i != nil && id != "" && b.id == id {
 				return &follower{remote: s.rack, app: s.app, process: p.ID, dir: s.files.Dir(), image: i, fresh: true,
-					pending: b.changes}
+					pending: slices.Clone(b.changes)}, nil
 			}
 		}
 	}
-	return nil
+	return nil, nil
+}
+
+// buildOf returns the build of a release; "" if there is no such release.
+func (s *session) buildOf(ctx context.Context, id api.ReleaseID) (api.BuildID, error) {
+	if build, known := s.releases[id]; known || id == "" {
+		return build, nil
+	}
+	r, err := s.rack.Release(ctx, s.app, string(id))
+	if err != nil && api.CodeOf(err) != api.CodeNotFound {
+		return "", err
+	}
+	s.releases[id] = r.Build
+	return r.Build, nil
 }
 
 // send brings all processes in step, at the same time.
@@ -93,7 +115,10 @@ func (s *session) send(ctx context.Context) error {
 		})
 	}
 	sending.Wait()
-	if len(sent) > 0 {
+	if s.stranger != nil && !s.building { // else it is about to be replaced
+		problems = append(problems, s.stranger)
+	}
+	if len(sent) > 0 && len(problems) == 0 {
 		s.screen.print("start", fmt.Sprintf("%s in step after %.2f s", names(sent), s.Now().Sub(began).Seconds()))
 	}
 	return errors.Join(problems...)

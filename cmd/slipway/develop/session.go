@@ -33,7 +33,11 @@ type session struct {
 
 	files     *local.Files
 	builds    []*build // newest last
+	deployed  *build   // the last one that was
 	followers map[api.ProcessID]*follower
+	outdated  bool  // processes may have started or ended since the followers were made
+	stranger  error // about a process that has none, because it is from a build that somebody else has deployed
+	releases  map[api.ReleaseID]api.BuildID
 	forwarded map[port]bool
 	told      map[string]bool          // problems that were printed
 	touched   map[api.ServiceName]bool // whose processes got files
@@ -57,7 +61,7 @@ func newSession(s *shell.Shell, rack *client.Client, p *presence, f startFlags) 
 	return &session{
 		Shell: &own, rack: rack, app: p.app, present: p, flags: f, screen: screen, pause: settle,
 		followers: map[api.ProcessID]*follower{}, touched: map[api.ServiceName]bool{},
-		forwarded: map[port]bool{}, told: map[string]bool{},
+		forwarded: map[port]bool{}, told: map[string]bool{}, releases: map[api.ReleaseID]api.BuildID{},
 		released: make(chan released, 1), built: make(chan error, 1),
 	}
 }
@@ -119,10 +123,9 @@ func (s *session) follow(ctx context.Context, batches <-chan local.Batch, proces
 			}
 			continue
 		case <-processes:
-			err = s.refresh(ctx)
+			s.outdated = true
 		case r := <-s.released:
-			r.build.release = r.release
-			err = s.refresh(ctx)
+			r.build.id, s.outdated = r.id, true
 		case failed := <-s.built:
 			if failed != nil && !s.live {
 				return failed
@@ -201,6 +204,7 @@ func (s *session) apply(ctx context.Context, changes []diff.Change) error {
 	for _, f := range s.followers {
 		f.pending = diff.Merge(append(f.pending, changes...))
 	}
+	unknown := s.refresh(ctx)
 	why := s.builds[len(s.builds)-1].plan.rebuild(changes)
 	if s.failed && len(changes) > 0 {
 		why = changes[0].Path()
@@ -210,6 +214,8 @@ func (s *session) apply(ctx context.Context, changes []diff.Change) error {
 		return s.rebuild(ctx, why)
 	case s.again != "": // the next build has everything
 		return nil
+	case unknown != nil:
+		return unknown
 	}
 	return s.send(ctx)
 }
@@ -226,6 +232,9 @@ func (s *session) draw() time.Duration {
 		return 0
 	case s.problem != nil:
 		s.screen.show("not in step: " + shell.OneLine(s.problem.Error()))
+		return 0
+	case s.failed:
+		s.screen.show("not in step: the last build was not deployed")
 		return 0
 	case s.flags.noSync:
 		s.screen.show("running; Ctrl-C ends " + string(s.app))
