@@ -82,6 +82,7 @@ func TestStart(t *testing.T) {
 	serves("three")
 	write("index.html", "four")
 	serves("four")
+	r.Must("env", "unset", "A", "-a", "hello") // an app with variables is not deleted in the end
 	first = live()
 	write("Dockerfile", "FROM busybox\nCOPY . /www\nCMD [\"httpd\", \"-f\", \"-p\", \"3000\", \"-h\", \"/www\"]\n")
 	serves("four") // from the new image
