@@ -34,6 +34,7 @@ type Conn struct {
 	addr  string
 	conn  *grpc.ClientConn
 	old   []*grpc.ClientConn // may still carry streams
+	named *grpc.ClientConn   // leads to a server that another has named as the leader, until a call has tried it
 }
 
 // NewConn returns a connection to the first of the servers. It does not wait for a connection: the first call does.
@@ -81,10 +82,24 @@ func (c *Conn) move(addr string) error {
 
 // connectLocked connects to a server for future calls.
 func (c *Conn) connectLocked(addr string) error {
+	conn, err := c.open(addr)
+	if err == nil {
+		c.useLocked(addr, conn)
+	}
+	return err
+}
+
+// open returns a new connection to a server. It does not connect yet.
+func (c *Conn) open(addr string) (*grpc.ClientConn, error) {
 	conn, err := grpc.NewClient("passthrough:///"+addr, slices.Concat(connectionOptions(addr), c.options)...)
 	if err != nil {
-		return api.Errorf(api.CodeInvalid, "connect to the rack at %s: %w", addr, err)
+		return nil, api.Errorf(api.CodeInvalid, "connect to the rack at %s: %w", addr, err)
 	}
+	return conn, nil
+}
+
+// useLocked makes a connection the one for future calls.
+func (c *Conn) useLocked(addr string, conn *grpc.ClientConn) {
 	if c.conn != nil {
 		c.old = append(c.old, c.conn)
 	}
@@ -93,7 +108,26 @@ func (c *Conn) connectLocked(addr string) error {
 		c.old = c.old[1:]
 	}
 	c.addr, c.conn = addr, conn
-	return nil
+}
+
+// follow connects to the server that another has named as the leader.
+func (c *Conn) follow(addr string) (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if addr != c.addr {
+		err = c.connectLocked(addr)
+	}
+	c.named = c.conn
+	return err
+}
+
+// tried records that a call has used a connection.
+func (c *Conn) tried(conn *grpc.ClientConn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.named == conn {
+		c.named = nil
+	}
 }
 
 // oldMax is how many old connections stay open for their streams.
@@ -131,14 +165,15 @@ func (c *Conn) Close() error {
 func (c *Conn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	began := time.Now()
 	for redirects := 0; ; {
-		conn, addr := c.current()
+		conn, addr := c.reach(ctx)
 		var trailer metadata.MD
 		err := conn.Invoke(ctx, method, args, reply, append(opts, grpc.Trailer(&trailer))...)
+		c.tried(conn)
 		to := trailer.Get(pb.LeaderKey)
 		switch code := status.Code(err); {
 		case code == codes.Aborted && len(to) > 0 && redirects < redirectsMax:
 			redirects++
-			if err := c.move(to[0]); err != nil {
+			if err := c.follow(to[0]); err != nil {
 				return err
 			}
 		case code == codes.Unavailable && ctx.Err() == nil && time.Since(began) < retryMax && c.next(addr):
@@ -158,13 +193,13 @@ func (c *Conn) Invoke(ctx context.Context, method string, args, reply any, opts 
 func (c *Conn) NewStream(
 	ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	conn, addr := c.current()
+	conn, addr := c.reach(ctx)
 	stream, err := conn.NewStream(ctx, desc, method, opts...)
 	for range len(c.known()) {
 		if status.Code(err) != codes.Unavailable || ctx.Err() != nil || !c.next(addr) {
 			break
 		}
-		conn, addr = c.current()
+		conn, addr = c.reach(ctx)
 		stream, err = conn.NewStream(ctx, desc, method, opts...)
 	}
 	return stream, err

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -104,16 +105,52 @@ func RegistryDialer(dir string, dial DialFunc) DialFunc {
 		if err != nil {
 			return nil, err
 		}
-		failed := api.Errorf(api.CodeUnavailable, "no server of the rack is known")
-		for _, s := range rack.Servers {
-			conn, err := overTLS(ctx, dial, s.Registry, id.Client(RoleServer))
-			if err == nil {
-				return conn, nil
-			}
-			failed = api.Errorf(api.CodeUnavailable, "reach the registry at %s: %w", s.Registry, err)
-		}
-		return nil, failed
+		return firstRegistry(ctx, rack.Servers, func(ctx context.Context, addr string) (net.Conn, error) {
+			return overTLS(ctx, dial, addr, id.Client(RoleServer))
+		})
 	}
+}
+
+// headStart is how long a server may take to accept a connection before the next one is dialled, too. A machine
+// without power refuses nothing.
+const headStart = 500 * time.Millisecond
+
+// firstRegistry dials the registries of servers in order, and returns the first connection.
+func firstRegistry(
+	ctx context.Context, servers []Address, dial func(context.Context, string) (net.Conn, error),
+) (net.Conn, error) {
+	ctx, decided := context.WithCancel(ctx)
+	defer decided()
+	conns, failures := make(chan net.Conn), make(chan error, len(servers))
+	var failed error = api.Errorf(api.CodeUnavailable, "no server of the rack is known")
+	for pending := 0; pending > 0 || len(servers) > 0; {
+		var next <-chan time.Time
+		if len(servers) > 0 {
+			addr := servers[0].Registry
+			servers, pending, next = servers[1:], pending+1, time.After(headStart)
+			go func() {
+				conn, err := dial(ctx, addr)
+				if err != nil {
+					failures <- api.Errorf(api.CodeUnavailable, "reach the registry at %s: %w", addr, err)
+					return
+				}
+				select {
+				case conns <- conn:
+				case <-ctx.Done():
+					conn.Close()
+					failures <- context.Cause(ctx)
+				}
+			}()
+		}
+		select {
+		case conn := <-conns:
+			return conn, nil
+		case failed = <-failures:
+			pending--
+		case <-next:
+		}
+	}
+	return nil, failed
 }
 
 func overTLS(ctx context.Context, dial DialFunc, addr string, conf *tls.Config) (net.Conn, error) {

@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/containerd/containerd/v2/core/remotes/docker"
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"slipway/agent"
 	"slipway/agent/build"
@@ -204,10 +207,20 @@ func runNode(
 	return group.Wait()
 }
 
+// registrySilenceMax is how long the machine of a registry may not answer before a pull begins again.
+const registrySilenceMax = 10 * time.Second
+
 // rackHosts maps the name of the rack's registry to its servers. dir holds the node's identity.
 func rackHosts(dir string) docker.RegistryHosts {
+	// Without the limit, a request on a connection to a machine that has lost its power is repeated for 15 minutes.
+	dialer := &net.Dialer{KeepAlive: registrySilenceMax / 3, Control: func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(registrySilenceMax.Milliseconds()))
+		})
+	}}
 	client := &http.Client{Transport: &http.Transport{
-		DialTLSContext: machine.RegistryDialer(dir, nil), MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second,
+		DialTLSContext:      machine.RegistryDialer(dir, dialer.DialContext),
+		MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second,
 	}}
 	return func(host string) ([]docker.RegistryHost, error) {
 		if host != api.RackHost {

@@ -49,6 +49,12 @@ var Mutants = []Mutant{
 	{"commit without a majority", "cmd/slipwayd/sim/raft.go", "index := have[(len(have)-1)/2]",
 		"index := have[len(have)-1]", storm("1")},
 
+	// Machines.
+	{"a new leader does not wait for agents", "server/steps/liveness/step.go", "const searchFactor = 3",
+		"const searchFactor = 1", Finder{"./server/steps/liveness", ".", ""}},
+	{"a full disk keeps a database from its data", "scheduler/search.go", "!ok || !s.sh.suitsButForDisk(i)",
+		"!ok || s.sh.nodeResults[i].why != candidate", Finder{"./scheduler", "^TestTranscripts$", ""}},
+
 	// The state.
 	{"accept a stale plan", "raftstore/state/apply_process.go", "case !ask.Fits(n.Available().Sub(used.Amount)):",
 		"case ask.CPU < 0:", property("./raftstore/state", "TestReplicasStayEqual")},

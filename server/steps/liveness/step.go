@@ -21,6 +21,11 @@ const (
 	agentSilenceMax   = 30 * time.Second
 )
 
+// A node that a new leader has not heard yet may be silent for searchFactor times as long. Its agent first has to
+// notice that the old leader is gone: that takes 6 s if the machine has lost its power, and 15 s if it hangs. An agent
+// of an older version then waits another 10 s for it.
+const searchFactor = 3
+
 // greetCost is how long a leader may take to accept one node. In a large rack, the nodes attach to a new leader one
 // after the other, and a node that waits for its turn is not silent.
 const greetCost = 5 * time.Millisecond
@@ -63,7 +68,7 @@ func Step(v *state.View, in steps.Input) (cmds []state.Command, wake time.Time) 
 		if n.Status != api.NodeReady {
 			continue
 		}
-		s := silent{n.ID, heard(n, in, time.Duration(ready)*greetCost), limit}
+		s := silence(n, in, limit, time.Duration(ready)*greetCost)
 		if since, attached := in.Unanswered[n.ID]; attached {
 			s.limit = max(limit, agentSilenceMax)
 			machine := silent{n.ID, since, min(limit, machineSilenceMax)}
@@ -90,18 +95,16 @@ func Step(v *state.View, in steps.Input) (cmds []state.Command, wake time.Time) 
 	return cmds, wake
 }
 
-// heard returns when a node last sent something, or could have. This leader has received nothing from before its
-// election, and a node that has just become ready may not have sent its first heartbeat. greet is how long the leader
-// may take to accept all nodes.
-func heard(n *api.Node, in steps.Input, greet time.Duration) time.Time {
-	at := in.Leader
-	if beat, ok := in.Heartbeats[n.ID]; ok && !beat.Before(at) {
-		at = beat
-	} else {
-		at = at.Add(greet)
+// silence returns since when a node is silent, and for how long it may be. This leader has received nothing from
+// before its election, and a node that has just become ready may not have sent its first heartbeat. greet is how long
+// the leader may take to accept all nodes.
+func silence(n *api.Node, in steps.Input, limit, greet time.Duration) silent {
+	s := silent{n.ID, in.Leader.Add(greet), searchFactor * limit}
+	if beat, ok := in.Heartbeats[n.ID]; ok && !beat.Before(in.Leader) {
+		s.since, s.limit = beat, limit
 	}
-	if n.Since.After(at) {
-		at = n.Since
+	if n.Since.After(s.since) && n.Since.Before(in.Now.Add(limit)) { // else a clock was far ahead
+		s.since = n.Since
 	}
-	return at
+	return s
 }

@@ -26,8 +26,8 @@ func TestStep(t *testing.T) {
 		"all speak":                     {beats: []time.Duration{s(98), s(99)}, now: s(100), wake: s(108)},
 		"one is silent":                 {beats: []time.Duration{s(90), s(99)}, now: s(100), down: "n1 ", wake: s(109)},
 		"not yet":                       {beats: []time.Duration{s(90), s(99)}, now: s(100) - 1, wake: s(100)},
-		"a new leader gives a grace":    {beats: []time.Duration{-1, -1}, leader: s(95), now: s(100), wake: s(105) + 2*greetCost},
-		"and no more than that":         {beats: []time.Duration{-1, s(99)}, leader: s(95), now: s(105) + 2*greetCost, down: "n1 ", wake: s(109)},
+		"a new leader gives a grace":    {beats: []time.Duration{-1, -1}, leader: s(95), now: s(121), wake: s(125) + 2*greetCost},
+		"and no more than that":         {beats: []time.Duration{-1, s(119)}, leader: s(95), now: s(125) + 2*greetCost, down: "n1 ", wake: s(129)},
 		"of others it has heard":        {beats: []time.Duration{s(96), s(99)}, answered: []time.Duration{s(100) - machineSilenceMax, s(99)}, leader: s(96), now: s(100), down: "n1 ", wake: s(99) + machineSilenceMax},
 		"another limit":                 {beats: []time.Duration{s(90), s(99)}, now: s(100), limit: s(30), wake: s(120)},
 		"a small rack is not held back": {beats: []time.Duration{s(1), s(1)}, now: s(100), down: "n1 n2 "},
@@ -71,5 +71,17 @@ func TestStep(t *testing.T) {
 				t.Errorf("wakes at %s, want %s", wake, want)
 			}
 		})
+	}
+}
+
+// A leader whose clock was 20 days ahead has made the node ready. That does not keep it alive for 20 days.
+func TestReadySinceATimeThatHasNotCome(t *testing.T) {
+	st, now := state.New(), time.Unix(1_000_000, 0)
+	st.Apply(1, state.Entry{At: now.Add(20 * 24 * time.Hour), Command: state.RegisterNode{Node: api.Node{
+		ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1, Memory: 1},
+	}}})
+	in := steps.Input{Now: now, Leader: now.Add(-time.Hour), Heartbeats: map[api.NodeID]time.Time{"n1": now.Add(-SilenceMax)}}
+	if cmds, _ := Step(st.View(), in); len(cmds) != 1 {
+		t.Errorf("commands: %v", cmds)
 	}
 }
