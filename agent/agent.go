@@ -18,6 +18,7 @@ import (
 	"slipway/agent/fingerprint"
 	"slipway/agent/meter"
 	"slipway/api"
+	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/runtime"
 )
@@ -147,7 +148,12 @@ func New(cfg Config) (*Agent, error) {
 		s.close()
 		return nil, err
 	}
-	cfg.Node.ID = id
+	proof, err := s.proof()
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	cfg.Node.ID, cfg.Node.ProofHash = id, machine.ProofHash(proof)
 	if cfg.DiskTotal > 0 {
 		if cfg.Node.Capacity.Disk, err = s.disk(cfg.DiskTotal, cfg.Node.Capacity.Disk); err != nil {
 			s.close()

@@ -161,6 +161,7 @@ func (a *Agent) setRouterStatus(s api.RouterStatus) {
 // certified describes a certificate that the router has.
 type certified struct {
 	hosts string    // sorted, separated by spaces
+	from  time.Time // when it becomes valid; later than now if it was signed while a clock was ahead
 	renew time.Time // after two thirds of its lifetime
 }
 
@@ -180,16 +181,16 @@ func (a *Agent) certify(ctx context.Context, t api.RouteTable) (again time.Durat
 	for app, names := range hosts {
 		slices.Sort(names)
 		known := strings.Join(names, " ")
-		if c := a.certified[app]; c.hosts == known && a.now().Before(c.renew) {
+		if c := a.certified[app]; c.hosts == known && a.now().Before(c.renew) && !a.now().Before(c.from) {
 			continue
 		}
-		renew, err := a.certifyApp(ctx, app, names)
+		leaf, err := a.certifyApp(ctx, app, names)
 		if err != nil {
 			a.log.Warn("certificate not renewed", "app", app, "err", err)
 			again = certifyRetry
 			continue
 		}
-		a.certified[app] = certified{known, renew}
+		a.certified[app] = certified{known, leaf.NotBefore, leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 3 * 2)}
 	}
 	return min(again, a.giveCertificates(ctx, t))
 }
@@ -238,22 +239,22 @@ func (a *Agent) giveCertificate(ctx context.Context, id string) error {
 // rackItself is the key of the rack's own certificate among those of the apps.
 const rackItself api.AppName = ""
 
-// certifyApp requests one certificate for all hosts of an app, gives it to the router and returns when to renew it.
-func (a *Agent) certifyApp(ctx context.Context, app api.AppName, hosts []string) (renew time.Time, err error) {
+// certifyApp requests one certificate for all hosts of an app, gives it to the router and returns it.
+func (a *Agent) certifyApp(ctx context.Context, app api.AppName, hosts []string) (*x509.Certificate, error) {
 	reply, err := pb.NewAgentsClient(a.cfg.Server).IssueCertificate(ctx, &pb.IssueCertificateRequest{Host: hosts})
 	if err != nil {
-		return time.Time{}, pb.FromError(err)
+		return nil, pb.FromError(err)
 	}
 	block, _ := pem.Decode(reply.Pem)
 	if block == nil {
-		return time.Time{}, api.Errorf(api.CodeInternal, "the server's answer is no certificate")
+		return nil, api.Errorf(api.CodeInternal, "the server's answer is no certificate")
 	}
 	leaf, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("read the server's certificate: %w", err)
+		return nil, fmt.Errorf("read the server's certificate: %w", err)
 	}
 	if err := a.cfg.Ingress.SetCertificate(ctx, certificates.OwnName(app), reply.Pem); err != nil {
-		return time.Time{}, err
+		return nil, err
 	}
-	return leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 3 * 2), nil
+	return leaf, nil
 }

@@ -1,9 +1,13 @@
 package agent
 
 import (
+	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -15,6 +19,7 @@ import (
 // The layout of the store:
 //
 //	node       → id            the node's identity, created once
+//	node       → proof         the secret with which it joins again, created once
 //	node       → cluster       the rack that the node belongs to
 //	node       → disk          disk{size of the file system, the rack's share of it}
 //	processes  → <process ID>  record{Assignment without secrets, Local}
@@ -25,6 +30,9 @@ var (
 	bucketProcesses = []byte("processes")
 	bucketRoutes    = []byte("routes")
 )
+
+// storeFile is the name of the store in the directory of the node.
+const storeFile = "agent.db"
 
 // store holds what an agent needs after a restart.
 type store struct{ db *bbolt.DB }
@@ -41,7 +49,7 @@ const batchDelay = 500 * time.Microsecond
 // openStore opens or creates the store in dir. A second agent on the same directory gets an
 // error instead of waiting.
 func openStore(dir string) (*store, error) {
-	path := filepath.Join(dir, "agent.db")
+	path := filepath.Join(dir, storeFile)
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: 2 * time.Second, NoFreelistSync: true})
 	if err != nil {
 		return nil, api.Errorf(api.CodeConflict, "open agent store %s: %w; is another agent running with this directory?",
@@ -80,6 +88,44 @@ func (s *store) nodeID(mint func() api.NodeID) (id api.NodeID, err error) {
 		return "", fmt.Errorf("node identity: %w", err)
 	}
 	return id, nil
+}
+
+// proof returns the secret of the node, and creates it on first use.
+func (s *store) proof() (proof string, err error) {
+	err = s.db.Update(func(tx *bbolt.Tx) error {
+		b := tx.Bucket(bucketNode)
+		if proof = string(b.Get([]byte("proof"))); proof != "" {
+			return nil
+		}
+		proof = rand.Text()
+		return b.Put([]byte("proof"), []byte(proof))
+	})
+	if err != nil {
+		return "", fmt.Errorf("secret of the node: %w", err)
+	}
+	return proof, nil
+}
+
+// StoredNode returns the ID of the node whose agent has run in a directory, and the secret with which it joins again.
+// Both are "" if none has. The agent must not run.
+func StoredNode(dir string) (id api.NodeID, proof string, err error) {
+	if _, err := os.Stat(filepath.Join(dir, storeFile)); errors.Is(err, fs.ErrNotExist) {
+		return "", "", nil
+	}
+	s, err := openStore(dir)
+	if err != nil {
+		return "", "", err
+	}
+	defer s.close()
+	err = s.db.View(func(tx *bbolt.Tx) error {
+		id = api.NodeID(tx.Bucket(bucketNode).Get([]byte("id")))
+		return nil
+	})
+	if err != nil || id == "" {
+		return "", "", err
+	}
+	proof, err = s.proof()
+	return id, proof, err
 }
 
 // cluster returns the ID of the rack that the node belongs to. If none is stored, it stores and returns id.

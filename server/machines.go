@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,7 +44,12 @@ func (m machines) join(ctx context.Context, r *pb.JoinRequest) (*pb.JoinReply, e
 	}
 	v := s.store.View()
 	r.Id = id
-	if err := checkNewID(v, r); err != nil {
+	if n, known := v.Node(api.NodeID(r.Id)); known && r.Role == machine.RoleAgent && r.Proof != "" {
+		err = checkReturn(n, r.Proof, s.tokenCreated(r.Token))
+	} else {
+		err = checkNewID(v, r)
+	}
+	if err != nil {
 		return nil, err
 	}
 	name := machine.Name{Cluster: v.Rack().ClusterID, Role: r.Role, ID: r.Id}
@@ -81,6 +87,35 @@ func checkNewID(v *state.View, r *pb.JoinRequest) error {
 			r.Id)
 	}
 	return nil
+}
+
+// checkReturn returns an error if a machine must not join again as a node that the rack has. A join token alone is not
+// enough, because it may be stolen: the machine must have the secret of the node. If the node has none, because its
+// agent was older, it must be down, and an admin must have created the token since.
+func checkReturn(n *api.Node, proof string, tokenCreated time.Time) error {
+	switch {
+	case n.ProofHash != "" && subtle.ConstantTimeCompare([]byte(n.ProofHash), []byte(machine.ProofHash(proof))) == 1:
+		return nil
+	case n.ProofHash != "":
+		return api.Errorf(api.CodeDenied, "this machine does not have the data directory of node %s (%s); "+
+			"empty its data directory to make it a new node", n.Name, n.ID)
+	case n.Status != api.NodeDown:
+		return api.Errorf(api.CodeConflict, "node %s (%s) is ready, and this machine cannot prove that it is that node; "+
+			"wait until the node is down, or empty the data directory of this machine to make it a new node", n.Name, n.ID)
+	case !tokenCreated.After(n.Since):
+		return api.Errorf(api.CodeDenied, "node %s (%s) can join again only with a token that is newer than its last "+
+			"contact; create one: slipway rack join-token agent", n.Name, n.ID)
+	}
+	return nil
+}
+
+// tokenCreated returns when the token with a secret was created; zero if the rack has none such.
+func (s *Server) tokenCreated(secret string) time.Time {
+	who, err := s.guard.Identify(secret)
+	if t, ok := s.store.View().Token(who.Token); err == nil && ok {
+		return t.Created
+	}
+	return time.Time{}
 }
 
 // admitServer makes a server a member, and adds the secrets that servers share to the reply.

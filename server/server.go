@@ -101,6 +101,7 @@ type Server struct {
 	identity  *machine.Identity
 	keyring   *keyring.Keyring
 	authority *authority
+	stored    atomic.Pointer[state.View] // see newestView
 	link      *link.Link
 	gossip    *gossip.Gossip
 	forward   *forward.Forwarder
@@ -159,6 +160,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if s.identity, s.keyring, err = openIdentity(ctx, s.cfg); err != nil {
 		return err
 	}
+	s.renewFromDisk()
 	s.metrics = newMetrics()
 	if s.store, err = s.openStore(); err != nil {
 		return err
@@ -380,27 +382,6 @@ func (s *Server) awaitRack(ctx context.Context) error {
 		}
 	}
 	return os.RemoveAll(filepath.Join(s.cfg.Dir, newCADir))
-}
-
-// renew signs a new certificate for this server. Every server can do that.
-func (s *Server) renew(context.Context) error {
-	key, request, err := machine.NewRequest()
-	if err != nil {
-		return err
-	}
-	cert, err := s.authority.certify(s.identity.Name(), machine.ServerHosts(s.cfg.GRPCAddr, s.cfg.HTTPAddr), request)
-	if err != nil {
-		return err
-	}
-	if err := s.identity.Replace(key, cert.Chain, cert.Trust); err != nil {
-		return err
-	}
-	s.forward.Redial()
-	return nil
-}
-
-func (s *Server) notRenewed(err error) {
-	s.cfg.Log.Warn("certificate of this server not renewed", "err", err)
 }
 
 // Ready returns a channel that is closed when the server begins to serve clients.

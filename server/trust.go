@@ -94,8 +94,7 @@ func (s *Server) keepTrust(ctx context.Context) error {
 // trustOutdated reads the newest state, and reports whether this server has to renew its certificate or its trusted
 // authorities.
 func (s *Server) trustOutdated() bool {
-	v := s.store.View()
-	issuer, trusted := expectedTrust(v)
+	issuer, trusted := expectedTrust(s.newestView())
 	s.trust.set(issuer, trusted)
 	have, all := s.identity.Holds()
 	return have != issuer || !slices.Equal(all, trusted)
@@ -109,6 +108,9 @@ func (s *Server) followTrust(ctx context.Context) error {
 		return api.Errorf(api.CodeUnavailable, "this replica does not know its rack yet")
 	}
 	if s.trustOutdated() {
+		if s.leaderID() == "" { // the state may be that of an old snapshot, with an authority that nobody trusts any more
+			return api.Errorf(api.CodeUnavailable, "the rack has no leader")
+		}
 		if err := s.renew(ctx); err != nil {
 			return err
 		}

@@ -104,6 +104,9 @@ func (i *Identity) Replace(key crypto.Signer, chain, trust []byte) error {
 	if err := os.MkdirAll(i.dir, 0o700); err != nil {
 		return fmt.Errorf("keep the machine's certificate: %w", err)
 	}
+	if err := i.keepPrevious(); err != nil {
+		return fmt.Errorf("keep the machine's previous certificate: %w", err)
+	}
 	// Write the authorities first: a certificate is useless if its authority is not trusted.
 	for _, f := range []struct {
 		name string
@@ -239,9 +242,18 @@ func (i *Identity) Client(role string) *tls.Config {
 				return api.Errorf(api.CodeDenied, "the rack has replaced the authority that signed the certificate of %s; %s",
 					h.name, i.anew())
 			}
-			return nil
+			return i.expired(h)
 		},
 	}
+}
+
+// expired returns an error if the certificate of a node has expired. The server would only end the connection.
+func (i *Identity) expired(h *held) error {
+	if until := h.cert.Leaf.NotAfter; h.name.Role == RoleAgent && time.Now().After(until) {
+		return api.Errorf(api.CodeDenied, "the certificate of %s expired on %s; %s", h.name,
+			until.UTC().Format(time.DateTime), i.anew())
+	}
+	return nil
 }
 
 // anew returns instructions for getting a valid certificate again.
@@ -249,7 +261,8 @@ func (i *Identity) anew() string {
 	if i.Name().Role == RoleServer {
 		return "remove this server from the rack, empty its data directory and let it join anew: slipway rack servers remove " + i.Name().ID
 	}
-	return "empty " + i.dir + " and let it join anew, with a new token: slipway rack join-token agent"
+	return "stop the agent, empty " + i.dir + " and let it join again, which keeps its ID and its volumes; " +
+		"for a token: slipway rack join-token agent"
 }
 
 // replaced reports whether the server at the other end does not trust the authority that signed this machine's

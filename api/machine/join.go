@@ -2,6 +2,7 @@ package machine
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net"
@@ -90,6 +91,9 @@ func (j *Joining) ask(ctx context.Context, addr, fingerprint string) (*pb.JoinRe
 	}
 }
 
+// ProofHash returns what the rack stores of the secret with which a node joins again.
+func ProofHash(proof string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(proof))) }
+
 // Renew replaces the certificate with a new one, with a new key. conn is a connection to a server that was
 // authenticated with the old certificate.
 func (i *Identity) Renew(ctx context.Context, conn grpc.ClientConnInterface, hosts []string) error {
@@ -102,40 +106,6 @@ func (i *Identity) Renew(ctx context.Context, conn grpc.ClientConnInterface, hos
 		return fmt.Errorf("renew the machine's certificate: %w", pb.FromError(err))
 	}
 	return i.Replace(key, reply.GetChain(), reply.GetTrust())
-}
-
-// renewRetry is the wait after a failed renewal. It is shorter if the certificate expires soon.
-const renewRetry = time.Minute
-
-// KeepFresh renews the certificate each time half of its validity has passed, until ctx ends. It reports errors to
-// failed.
-func (i *Identity) KeepFresh(ctx context.Context, renew func(context.Context) error, failed func(error)) error {
-	for {
-		from, until := i.Life()
-		wait := time.Until(from.Add(until.Sub(from) / 2))
-		if wait > 0 {
-			timer := time.NewTimer(wait)
-			select {
-			case <-ctx.Done():
-				timer.Stop()
-				return nil
-			case <-timer.C:
-			}
-		}
-		err := renew(ctx)
-		if err == nil {
-			continue
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-		failed(err)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(min(renewRetry, max(time.Second, time.Until(until)/4))):
-		}
-	}
 }
 
 const (

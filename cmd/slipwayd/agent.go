@@ -92,7 +92,8 @@ func agentCommand() *cobra.Command {
 		Long: `Run a node: it starts the processes that the rack places on this machine, and routes requests to them. The
 package runs it as the service slipway-agent, with the flags in /etc/slipway/agent.env.
 
-A node joins its rack with --join and --token-file. Afterwards it needs neither.`,
+A node joins its rack with --join and --token-file. Afterwards it needs neither. If its certificate has expired,
+empty the directory "machine" in its data directory and join it again: it keeps its ID and its volumes.`,
 		Example: "  slipwayd agent --join 192.0.2.1:7420 --token-file join-agent.token --node-addr 192.0.2.11",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := f.check(); err != nil {

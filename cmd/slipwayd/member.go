@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"slipway/agent"
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/api/machine"
@@ -35,19 +37,27 @@ type member struct {
 const joinRetry = 2 * time.Second
 
 // joinRack returns this machine as a member of its rack. If it is not one yet, it joins with an ID, and retries until
-// a server answers.
+// a server answers. A machine that has been a node joins under the ID of that node.
 func joinRack(
 	ctx context.Context, p paths, f agentFlags, j joinFlags, id api.NodeID, log *slog.Logger,
 ) (*member, error) {
 	m := &member{dir: p.data("machine"), hosts: nodeHosts(f), log: log}
-	var err error
+	was, proof, err := agent.StoredNode(p.data("node"))
+	if err != nil {
+		return nil, err
+	}
 	m.identity, err = machine.Open(m.dir)
-	if api.CodeOf(err) == api.CodeNotFound {
-		if len(j.servers) == 0 {
-			return nil, api.Errorf(api.CodeInvalid,
-				"this machine is not part of a rack; use --join HOST:PORT and --token-file FILE")
-		}
-		err = m.join(ctx, j, id)
+	// An older version has given such a machine the certificate of a new node.
+	foreign := err == nil && was != "" && m.identity.Name().ID != string(was)
+	switch {
+	case api.CodeOf(err) != api.CodeNotFound && !foreign:
+	case len(j.servers) > 0:
+		err = m.join(ctx, j, cmp.Or(was, id), proof)
+	case was != "":
+		err = api.Errorf(api.CodeInvalid, "this machine is node %s, and has no certificate for it; "+
+			"use --join HOST:PORT and --token-file FILE: it keeps its ID and its volumes", was)
+	default:
+		err = api.Errorf(api.CodeInvalid, "this machine is not part of a rack; use --join HOST:PORT and --token-file FILE")
 	}
 	if err != nil {
 		return nil, err
@@ -77,11 +87,11 @@ func dialServer(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // join retries until a server answers. A refusal is final.
-func (m *member) join(ctx context.Context, j joinFlags, id api.NodeID) error {
+func (m *member) join(ctx context.Context, j joinFlags, id api.NodeID, proof string) error {
 	for {
 		identity, reply, err := machine.Join(ctx, m.dir, machine.Joining{
 			Servers: j.servers, Token: j.token,
-			Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: string(id), Host: m.hosts},
+			Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: string(id), Host: m.hosts, Proof: proof},
 			Taken: func(reply *pb.JoinReply) error {
 				if err := os.MkdirAll(m.dir, 0o700); err != nil {
 					return err

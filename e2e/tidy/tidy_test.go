@@ -205,7 +205,7 @@ var may = []struct {
 	{"agent/meter", []string{"api", "runtime"}},
 	{"agent/containers", []string{"api", "durable", "runtime"}},
 	{"agent/tables", []string{"api", "api/pb"}},
-	{"agent", []string{"api", "api/pb", "durable/history", "runtime", "runtime/logfmt", "agent/*"}},
+	{"agent", []string{"api", "api/machine", "api/pb", "durable/history", "runtime", "runtime/logfmt", "agent/*"}},
 	{"cmd/slipway/dotenv", nil},
 	{"cmd/slipway", []string{"api", "api/client", "api/endpoint", "api/hostname", "api/managed", "api/plain", "api/pools", "api/search", "api/tree", "cmd/slipway/*", "durable", "manifest"}},
 	{"cmd/sliplog", []string{"runtime/logfmt"}},

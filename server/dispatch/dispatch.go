@@ -166,6 +166,9 @@ func (s *Server) Register(ctx context.Context, r *pb.RegisterRequest) (*pb.Regis
 	if err := s.requireLeader(func(md metadata.MD) { _ = grpc.SetTrailer(ctx, md) }); err != nil {
 		return nil, pb.Error(err)
 	}
+	if err := s.refuseTwin(ctx, node); err != nil {
+		return nil, pb.Error(err)
+	}
 	if err := s.register(ctx, node); err != nil {
 		return nil, pb.Error(err)
 	}
