@@ -295,7 +295,8 @@ func TestALostNodeIsReplacedAtOnce(t *testing.T) {
 		f.node("n1")
 		f.promote("shop", 1)
 		l := f.loop(nil)
-		l.heartbeats = func() map[api.NodeID]time.Time { return map[api.NodeID]time.Time{"n2": time.Now()} }
+		last := time.Now().Add(2 * time.Second)
+		l.heartbeats = func() map[api.NodeID]time.Time { return map[api.NodeID]time.Time{"n1": last, "n2": time.Now()} }
 		l.seed = func() uint64 {
 			time.Sleep(thinks) // virtual: how long a pass takes
 			return f.View().Index() + 1

@@ -47,7 +47,7 @@ func (c *Conn) reach(ctx context.Context) (*grpc.ClientConn, string) {
 func (c *Conn) race(
 	ctx context.Context, conn *grpc.ClientConn, addr string, addrs []string,
 ) (winner *grpc.ClientConn, at string) {
-	ctx, decided := context.WithCancel(ctx)
+	ctx, decided := context.WithTimeout(ctx, dialMax)
 	defer decided()
 	var first sync.Once
 	var all sync.WaitGroup
@@ -78,17 +78,13 @@ func (c *Conn) race(
 	return winner, at
 }
 
-// connect connects, and waits until that has succeeded or failed, or ctx ends. It returns the state then.
+// connect makes one attempt to connect, and waits until it has ended, or ctx. It returns the state then: an attempt
+// that takes as long as idleMax ends in Idle.
 func connect(ctx context.Context, conn *grpc.ClientConn) connectivity.State {
-	for {
-		state := conn.GetState()
-		if state == connectivity.Idle {
-			conn.Connect()
-		} else if state != connectivity.Connecting {
-			return state
-		}
-		if !conn.WaitForStateChange(ctx, state) {
-			return state
-		}
+	conn.Connect()
+	if conn.GetState() == connectivity.Idle {
+		conn.WaitForStateChange(ctx, connectivity.Idle)
 	}
+	conn.WaitForStateChange(ctx, connectivity.Connecting)
+	return conn.GetState()
 }

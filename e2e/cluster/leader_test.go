@@ -34,6 +34,7 @@ while [ -n "$HOLD" ] && [ "$(psql "$DATABASE_URL" -qAtc 'SELECT count(*) FROM go
 // TestTheLeaderLosesPower: the machine of the leader loses its power, again and again, while a client writes to a
 // database, a hook runs, and a timer is due each minute. Nothing on the other machines notices.
 func TestTheLeaderLosesPower(t *testing.T) {
+	t.Parallel()
 	r := start(t, "", 3, 3)
 	r.deploy("shop", 3)
 	r.ledger(ticks, tickScripts)
@@ -97,8 +98,6 @@ func (r *rack) sessions() (counts []int) {
 	return counts
 }
 
-func isTick(p api.ProcessInfo) bool { return strings.Contains(p.Command, "tick.sh") }
-
 // lasting returns the processes that run, without the runs of the timer, sorted.
 func (r *rack) lasting() (ids []api.ProcessID) {
 	r.T.Helper()
@@ -108,7 +107,7 @@ func (r *rack) lasting() (ids []api.ProcessID) {
 			r.T.Fatal(err)
 		}
 		for _, p := range list {
-			if !isTick(p) && !p.Started.IsZero() {
+			if p.Kind != api.KindTimer && !p.Started.IsZero() {
 				ids = append(ids, p.ID)
 			}
 		}
@@ -125,8 +124,8 @@ func (r *rack) timerRunsComplete() {
 	var begun int
 	var due []time.Time
 	err := r.Events(r.T.Context(), client.EventQuery{App: ledgerApp, Past: true, Last: 1000}, func(e api.Event) error {
-		if strings.HasPrefix(e.Type, "timer.") {
-			r.T.Log(e.At, e.Type, e.Actor, e.Message)
+		if e.Type == "timer.skipped" {
+			r.T.Errorf("a run was skipped: %s", e.Message)
 		}
 		if e.Type == "timer.started" {
 			if begun++; e.Actor == "rack" {

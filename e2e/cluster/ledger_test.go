@@ -38,7 +38,7 @@ services:
 n=$(date +%s)000
 while :; do
 	n=$((n + 1))
-	psql "$DATABASE_URL?tcp_user_timeout=3000" -qc "CREATE TABLE IF NOT EXISTS entries (n bigint PRIMARY KEY); INSERT INTO entries VALUES ($n)" &&
+	psql "$DATABASE_URL&tcp_user_timeout=3000" -qc "CREATE TABLE IF NOT EXISTS entries (n bigint PRIMARY KEY); INSERT INTO entries VALUES ($n)" &&
 		echo "acknowledged $n"
 	sleep 0.2
 done

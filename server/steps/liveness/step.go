@@ -22,8 +22,8 @@ const (
 )
 
 // A node that a new leader has not heard yet may be silent for searchFactor times as long. Its agent first has to
-// notice that the old leader is gone: that takes 6 s if the machine has lost its power, and 15 s if it hangs. An agent
-// of an older version then waits another 10 s for it.
+// notice that the old leader is gone: that takes 5 to 10 s if the machine has lost its power, and 15 s if it hangs. An
+// agent of an older version then waits another 10 s for it.
 const searchFactor = 3
 
 // greetCost is how long a leader may take to accept one node. In a large rack, the nodes attach to a new leader one
