@@ -186,12 +186,12 @@ func (a *Agent) watchVolumes(ctx context.Context) {
 	}
 }
 
-// measureVolumes returns the largest volumes of a copy of each service with volumes, and what that copy reserves. It
-// does not read those of copies that reserve nothing.
+// measureVolumes returns the size of each database, and what it reserves. It does not read those that reserve nothing.
+// Other services can reserve space only for files that end with them.
 func (a *Agent) measureVolumes(ctx context.Context) map[api.ServiceKey]api.OversizedVolume {
 	out := map[api.ServiceKey]api.OversizedVolume{}
 	for _, as := range a.Assignments() {
-		if as.Kind != api.KindService || len(as.Spec.Volumes) == 0 {
+		if as.Kind != api.KindService || as.Spec.Resource == "" {
 			continue
 		}
 		v := api.OversizedVolume{App: as.App, Service: as.Service, Reserved: as.Ask.Disk, Since: a.now()}
@@ -202,9 +202,7 @@ func (a *Agent) measureVolumes(ctx context.Context) map[api.ServiceKey]api.Overs
 				continue
 			}
 		}
-		if key := (api.ServiceKey{App: as.App, Service: as.Service}); v.Size >= out[key].Size {
-			out[key] = v
-		}
+		out[api.ServiceKey{App: as.App, Service: as.Service}] = v
 	}
 	return out
 }

@@ -8,19 +8,22 @@ import (
 	"slipway/raftstore/state"
 )
 
-// recordDisk stores what a heartbeat says of the node's disk, if that is news.
-func (s *Server) recordDisk(ctx context.Context, node api.NodeID, beat api.Heartbeat) error {
+// recordDisk stores what a heartbeat says of the node's disk, if that is news. An error does not end the session:
+// the server may be on the same full disk, and the next heartbeat says it again.
+func (s *Server) recordDisk(ctx context.Context, node api.NodeID, beat api.Heartbeat) {
 	v := s.cfg.Store.View()
 	n, known := v.Node(node)
 	if !known || v.Format() < state.FormatVolumes {
-		return nil
+		return
 	}
 	if beat.VolumesPending && beat.Disk != nil && n.Disk != nil {
 		beat.Disk.Oversized = n.Disk.Oversized
 	}
 	if !nodes.DiskMoved(n.Disk, beat.Disk) {
-		return nil
+		return
 	}
 	_, err := s.cfg.Store.Propose(ctx, s.entry(node, state.ReportDisk{Node: node, Disk: beat.Disk}))
-	return err
+	if err != nil && ctx.Err() == nil {
+		s.cfg.Log.Warn("report of a disk not stored", "node", node, "err", err)
+	}
 }

@@ -327,7 +327,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 		s.recordLoads(c.node, *beat.Loads)
 	}
 	if err == nil {
-		err = s.recordDisk(ctx, c.node, beat)
+		s.recordDisk(ctx, c.node, beat)
 	}
 	if err != nil || beat.Router == nil {
 		return err
