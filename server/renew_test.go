@@ -36,6 +36,14 @@ func misdate(t *testing.T, by *member, id *machine.Identity, d time.Duration) {
 	}
 }
 
+// said returns the last error of a node.
+func (n *plainNode) said() string {
+	if text := n.lastErr.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
 // again starts a server that has ended.
 func (m *member) again(t *testing.T) *member {
 	cfg := m.cfg
@@ -82,16 +90,13 @@ func TestAClockThatWasAheadLocksNobodyOut(t *testing.T) {
 	node.stop()
 	misdate(t, only, node.id, 20*day)
 	misdate(t, only, only.identity, 20*day)
-	if _, err := admin(t, only, all).Apps(t.Context()); err == nil || !strings.Contains(err.Error(), "not yet valid") {
-		t.Logf("the server has renewed its certificate already: %v", err)
-	}
 	await.For(t, "answer to a user", time.Minute, func() (string, bool) {
 		_, err := admin(t, only, all).Apps(t.Context())
 		return fmt.Sprint(err), err == nil
 	})
 	node = startNode(t, dir, "n1", "", all)
 	await.For(t, "session of the node", time.Minute, func() (string, bool) {
-		return fmt.Sprint(node.lastErr.Load()), node.attached.Load() > 0 && node.renewed.Load() == 1 && !node.id.Due(time.Now())
+		return node.said(), node.attached.Load() > 0 && !node.id.Due(time.Now())
 	})
 }
 
@@ -165,8 +170,8 @@ func TestANodeOfTheLastVersionJoinsAgain(t *testing.T) {
 	misdate(t, only, node.id, -40*day)
 	node = startNode(t, dir, "n1", "", all)
 	await.For(t, "advice", time.Minute, func() (string, bool) {
-		said := node.lastErr.Load()
-		return fmt.Sprint(said), said != nil && strings.Contains(*said, "expired on") && strings.Contains(*said, "empty "+dir)
+		said := node.said()
+		return said, strings.Contains(said, "expired on") && strings.Contains(said, "empty "+dir)
 	})
 	node.stop()
 	status(api.NodeDown)

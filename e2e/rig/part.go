@@ -49,6 +49,9 @@ func (p *Part) Bin() string { return p.bin }
 // Use sets the directory that the next Start takes the program from.
 func (p *Part) Use(bin string) { p.bin = bin }
 
+// AddFlags adds flags for the next Start.
+func (p *Part) AddFlags(flags ...string) { p.more = append(p.more, flags...) }
+
 // args returns the command line of the program.
 func (p *Part) args() []string {
 	r := p.rack

@@ -280,6 +280,13 @@ func (r *Rack) Access(first int) (client.Context, error) {
 	return access, nil
 }
 
+// Trust makes new clients trust the authorities in a file, after the rack has replaced its own.
+func (r *Rack) Trust(file string) error {
+	b, err := os.ReadFile(file)
+	r.access.CA = string(b)
+	return err
+}
+
 // Registry returns the registry of the first server, with the rights of an administrator.
 func (r *Rack) Registry() (images.Target, error) {
 	access, err := r.Access(0)
