@@ -206,3 +206,24 @@ func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, age
 		}
 	}
 }
+
+// node returns the description of the node for its registration.
+func (a *Agent) node() api.Node {
+	n := a.cfg.Node
+	n.Router = a.cfg.Ingress != nil
+	return n
+}
+
+// admitted checks that the server belongs to the rack of this node.
+func (a *Agent) admitted(r *pb.RegisterReply) error {
+	known, err := a.store.cluster(r.ClusterId)
+	if err != nil {
+		return err
+	}
+	if known != r.ClusterId {
+		return api.Errorf(api.CodeDenied,
+			"the server belongs to rack %q (%s), this node to %s; remove %s to join another rack", r.Rack,
+			r.ClusterId, known, a.cfg.Dir)
+	}
+	return nil
+}

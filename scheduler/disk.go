@@ -28,8 +28,23 @@ func (s *search) minds(i int32) bool {
 	return s.c.table[i].diskFull && s.q.volumeNode != s.c.ids[i] && !s.q.spec.Agent
 }
 
-// nextInPlace returns the node on which the last copy of a slot ran, if only its disk speaks against it. The image is
-// there already. It is for a search that has found no other node.
+// predecessor returns the copy whose place a new one takes; nil for none. That is the last one of its slot. If the
+// service has no live copy, because a singleton has stopped for a new release, it is the last one that ran.
+func (d *diff) predecessor(h slotHistory) *api.Process {
+	if h.last != nil || d.alive > 0 {
+		return h.last
+	}
+	var last *api.Process
+	for _, p := range d.all {
+		if last == nil || p.Observed.Started.After(last.Observed.Started) {
+			last = p
+		}
+	}
+	return last
+}
+
+// nextInPlace returns the node on which a copy ran, if only its disk speaks against it. It is for a search that has
+// found no other node.
 func (s *search) nextInPlace(last *api.Process, salt int) (int32, *api.Grant, bool) {
 	if last == nil || last.Observed.Started.IsZero() || s.q.volumeNode != "" {
 		return 0, nil, false

@@ -178,7 +178,7 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		}
 		i, grant, ok := nodes.next(slot)
 		if !ok {
-			i, grant, ok = nodes.nextInPlace(h.last, slot)
+			i, grant, ok = nodes.nextInPlace(d.predecessor(h), slot)
 		}
 		if !ok {
 			why := nodes.why()

@@ -13,7 +13,7 @@ func (c *Engine) VolumeUsage(ctx context.Context, a *api.Assignment) (total api.
 		if !v.Kept() {
 			continue
 		}
-		size, err := diskUsage(ctx, filepath.Join(c.volumeDir(a), filepath.Base(filepath.Clean("/"+v.Directory(a.Slot)))))
+		size, err := diskUsage(ctx, c.pathOf(a, v))
 		if err != nil {
 			return 0, err
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"slipway/api/pb"
+	"slipway/e2e/virtual"
 )
 
 // machines are servers in virtual time, by address. An address without one is a machine without power: nothing answers.
@@ -77,7 +77,7 @@ func TestAMachineWithoutPowerCostsHalfASecond(t *testing.T) {
 		"only one, and slow": {servers: map[string]string{"a": ""}, slow: map[string]time.Duration{"a": 4 * time.Second}, took: 4 * time.Second, by: "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtual.Test(t, func(t *testing.T) {
 				m := &machines{t: t, listeners: map[string]*bufconn.Listener{}, slow: c.slow}
 				for addr, leader := range c.servers {
 					m.add(addr, leader)
@@ -98,7 +98,7 @@ func TestAMachineWithoutPowerCostsHalfASecond(t *testing.T) {
 }
 
 func TestNoMachineHasPower(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		began := time.Now()
 		_, err := (&machines{t: t}).connect("a", "b", "c").CreateApp(t.Context(), &pb.AppRequest{})
 		if took := time.Since(began); status.Code(err) != codes.Unavailable || took > retryMax+dialMax+time.Second {

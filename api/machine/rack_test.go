@@ -6,8 +6,9 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"slipway/e2e/virtual"
 )
 
 // TestFirstRegistry: a pull does not wait for a server without power.
@@ -24,7 +25,7 @@ func TestFirstRegistry(t *testing.T) {
 		return conn, nil
 	}
 	for list, want := range map[string]time.Duration{"on off": 0, "stopped on": 0, "off stopped off on": 2 * headStart, "stopped": -1, "": -1} {
-		synctest.Test(t, func(t *testing.T) {
+		virtual.Test(t, func(t *testing.T) {
 			var servers []Address
 			for _, addr := range strings.Fields(list) {
 				servers = append(servers, Address{Registry: addr})

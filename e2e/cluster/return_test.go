@@ -94,7 +94,7 @@ func TestMachinesReturnAfterTheirCertificatesHaveExpired(t *testing.T) {
 			last = until
 		}
 	}
-	time.Sleep(time.Until(last) + time.Second)
+	time.Sleep(time.Until(last) + time.Second) // until all have expired
 	logged := len(node.Output())
 	for _, p := range r.Parts() {
 		r.must(p.PowerOn())

@@ -50,8 +50,8 @@ var Mutants = []Mutant{
 		"index := have[len(have)-1]", storm("1")},
 
 	// Machines.
-	{"a new leader does not wait for agents", "server/steps/liveness/step.go", "const searchFactor = 3",
-		"const searchFactor = 1", Finder{"./server/steps/liveness", ".", ""}},
+	{"a new leader does not wait for agents", "server/steps/liveness/step.go", "searchFactor * limit}",
+		"limit}", Finder{"./server/steps/liveness", ".", ""}},
 	{"a full disk keeps a database from its data", "scheduler/search.go", "!ok || !s.sh.suitsButForDisk(i)",
 		"!ok || s.sh.nodeResults[i].why != candidate", Finder{"./scheduler", "^TestTranscripts$", ""}},
 
@@ -112,7 +112,8 @@ var Mutants = []Mutant{
 	{"stop before drained", "server/steps/ingress/step.go",
 		"drained := !p.acks.any || p.acks.oldest >= p.v.RoutesChanged(q.App) && !p.acks.draining[q.ID]", "drained := true",
 		scenario("TestRollingDeployKeepsTheMinimum")},
-	{"no grace after an election", "server/steps/liveness/step.go", "\tat := in.Leader\n", "\tat := time.Time{}\n",
+	{"no grace after an election", "server/steps/liveness/step.go", "in.Leader.Add(greet)",
+		"in.Leader.Add(greet - time.Hour)",
 		scenario("TestLeaderLossTouchesNoProcess")},
 	{"a silent node stays ready", "server/steps/liveness/step.go",
 		"if deadline := s.deadline(); in.Now.Before(deadline) {",
