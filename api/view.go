@@ -19,6 +19,8 @@ type RackInfo struct {
 	Processes int    `json:"processes"`
 	HTTPPort  int    `json:"http_port"`
 	HTTPSPort int    `json:"https_port"`
+	// Troubles is how many troubles the caller may see. Status is only about the nodes.
+	Troubles int `json:"troubles,omitempty"`
 }
 
 // AppInfo describes an app.
@@ -27,10 +29,12 @@ type AppInfo struct {
 	Status     string       `json:"status"` // created, running, updating, rolling-back, failed, deleting
 	Release    ReleaseID    `json:"release"`
 	Deployment DeploymentID `json:"deployment,omitempty"`
-	// Down are the services of a running app that should have copies, but of which none is ready.
-	Down    Texts     `json:"down,omitzero"`
-	Locked  bool      `json:"locked"`
-	Created time.Time `json:"created"`
+	// Down are the services of a running app that should have copies, but of which none is ready or about to be.
+	Down Texts `json:"down,omitzero"`
+	// Troubles has the summary of each trouble of the app. Status is only about its deployments.
+	Troubles Texts     `json:"troubles,omitzero"`
+	Locked   bool      `json:"locked"`
+	Created  time.Time `json:"created"`
 	// Resource is the type of the backing service that the app consists of, so that other apps can share it. Such an
 	// app has no other resource and no services of its own. "" for all other apps.
 	Resource string `json:"resource,omitempty"`
@@ -146,6 +150,8 @@ type Why struct {
 	// Canaries are the open ones of the deployment.
 	Canaries []CanaryStatus `json:"canaries,omitempty"`
 	At       time.Time      `json:"at"`
+	// Troubles are those of the object, if it is the app or a service.
+	Troubles []Trouble `json:"troubles,omitempty"`
 }
 
 // Cause is one link of a chain.

@@ -26,6 +26,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Control_GetRack_FullMethodName                    = "/slipway.v1.Control/GetRack"
+	Control_ListTroubles_FullMethodName               = "/slipway.v1.Control/ListTroubles"
 	Control_Events_FullMethodName                     = "/slipway.v1.Control/Events"
 	Control_ListApps_FullMethodName                   = "/slipway.v1.Control/ListApps"
 	Control_GetApp_FullMethodName                     = "/slipway.v1.Control/GetApp"
@@ -150,6 +151,7 @@ const (
 type ControlClient interface {
 	// The rack.
 	GetRack(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error)
+	ListTroubles(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	Events(ctx context.Context, in *EventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Document], error)
 	// Apps.
 	ListApps(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -325,6 +327,16 @@ func (c *controlClient) GetRack(ctx context.Context, in *GetRackRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_GetRack_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListTroubles(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListTroubles_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1563,6 +1575,7 @@ func (c *controlClient) SignOut(ctx context.Context, in *SignOutRequest, opts ..
 type ControlServer interface {
 	// The rack.
 	GetRack(context.Context, *GetRackRequest) (*Document, error)
+	ListTroubles(context.Context, *AppRequest) (*Documents, error)
 	Events(*EventsRequest, grpc.ServerStreamingServer[Document]) error
 	// Apps.
 	ListApps(context.Context, *ListAppsRequest) (*Documents, error)
@@ -1736,6 +1749,9 @@ type UnimplementedControlServer struct{}
 
 func (UnimplementedControlServer) GetRack(context.Context, *GetRackRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetRack not implemented")
+}
+func (UnimplementedControlServer) ListTroubles(context.Context, *AppRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListTroubles not implemented")
 }
 func (UnimplementedControlServer) Events(*EventsRequest, grpc.ServerStreamingServer[Document]) error {
 	return status.Error(codes.Unimplemented, "method Events not implemented")
@@ -2120,6 +2136,24 @@ func _Control_GetRack_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).GetRack(ctx, req.(*GetRackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListTroubles_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListTroubles(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListTroubles_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListTroubles(ctx, req.(*AppRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -4136,6 +4170,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetRack",
 			Handler:    _Control_GetRack_Handler,
+		},
+		{
+			MethodName: "ListTroubles",
+			Handler:    _Control_ListTroubles_Handler,
 		},
 		{
 			MethodName: "ListApps",

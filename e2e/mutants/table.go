@@ -151,6 +151,10 @@ var Mutants = []Mutant{
 	{"take a refused change for accepted", "server/steps/managed/change.go", "case a.Call == Change && accepted:",
 		"case a.Call == Change:", Finder{"./server/steps/managed", "^TestChanges$", ""}},
 
+	// Troubles.
+	{"call a service well between two crashes", "server/troubles/services.go", "if l == nil && !missing {",
+		"if !missing {", Finder{"./server/troubles", "^TestCrashLoopIsOneTrouble$", ""}},
+
 	// The agent.
 	{"ignore the stop", "agent/next.go", "case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != \"\":",
 		"case l.Unwanted || l.StopReason != \"\":", scenario("TestRollingDeployKeepsTheMinimum")},

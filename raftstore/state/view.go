@@ -18,6 +18,7 @@ type (
 	Host         = view.Host
 	HostConflict = view.HostConflict
 	DeletedApp   = view.DeletedApp
+	Stamp        = view.Stamp
 )
 
 // Never is the due time of a timer that will not run again.

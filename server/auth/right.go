@@ -84,6 +84,7 @@ func rules() map[string]rule {
 		control + "CheckDomains":       {right: RightRead, allApps: true},
 		control + "MoveDomain":         deploy,
 		control + "ListBalancers":      {right: RightRead, allApps: true},
+		control + "ListTroubles":       {right: RightRead, allApps: true},
 		control + "QueryMetrics":       {right: RightRead, allApps: true},
 
 		control + "HasSource":    deploy,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -123,9 +124,12 @@ func (s CLI) listApps(ctx context.Context) error {
 	})
 }
 
-// statusText returns the status of an app, with the services that are down.
+// statusText returns the status of an app, with its troubles. Older racks only say which services are down.
 func statusText(a *api.AppInfo) string {
 	text := a.Status
+	if !a.Troubles.IsZero() {
+		return text + ", " + strings.Join(a.Troubles.All(), ", ")
+	}
 	for _, service := range a.Down.All() {
 		text += ", " + service + " is down"
 	}

@@ -38,7 +38,11 @@ func (s CLI) whyCommand() *cobra.Command {
 }
 
 func (s CLI) printWhy(w api.Why) error {
-	if err := s.Println(shell.Clean(fmt.Sprintf("%s: %s", w.Object, w.Status))); err != nil {
+	status := w.Status
+	for i := range w.Troubles {
+		status += ", " + w.Troubles[i].Summary
+	}
+	if err := s.Println(shell.Clean(fmt.Sprintf("%s: %s", w.Object, status))); err != nil {
 		return err
 	}
 	var rows [][]string
@@ -56,10 +60,15 @@ func (s CLI) printWhy(w api.Why) error {
 		}
 		deploy.New(s.Shell).PrintFailure(s.Out, w.Failed)
 	}
-	if w.Receipt == nil {
+	if w.Receipt != nil {
+		if err := s.Println(receipt(w.Receipt)); err != nil {
+			return err
+		}
+	}
+	if len(w.Troubles) == 0 {
 		return nil
 	}
-	return s.Println(receipt(w.Receipt))
+	return s.Println("\nWrong now:\n" + s.TroublesText(w.Troubles))
 }
 
 // receipt formats the receipt of a deployment.

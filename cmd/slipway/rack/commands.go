@@ -20,5 +20,6 @@ func Commands(s *shell.Shell) []*cobra.Command {
 		v.rackCommand(), v.nodesCommand(), v.poolsCommand(), v.capacityCommand(), v.explainCommand(),
 		v.whyNotCommand(), v.whatIfCommand(), v.tokensCommand(), v.registriesCommand(), v.imagesCommand(),
 		v.loginCommand(), v.contextCommand(), v.switchCommand(), v.versionCommand(), v.consoleCommand(),
+		v.statusCommand(),
 	}
 }

@@ -30,7 +30,8 @@ Exit codes:
   0    done
   1    failed
   2    the command line is wrong
-  3    conflict: the current state does not allow it, or there is no room; what-if and why-not: it does not fit
+  3    conflict: the current state does not allow it, or there is no room; what-if and why-not: it does not fit;
+       status: something is wrong
   4    not found
   5    denied
   6    the rack does not answer

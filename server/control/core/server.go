@@ -158,6 +158,8 @@ type Server struct {
 	Present   Presence
 	// Moving knows when clients last worked on the move of a database.
 	Moving Presence
+	// Watch has what the leader remembers to find troubles.
+	Watch Watch
 }
 
 // New returns a Server.

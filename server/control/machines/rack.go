@@ -19,6 +19,11 @@ func (s Machines) GetRack(ctx context.Context, _ *pb.GetRackRequest) (*pb.Docume
 		Name: rack.Name, Domain: rack.Domain, Status: "running", Version: s.Cfg.Version,
 		Servers: s.Cfg.Servers(), HTTPPort: rack.HTTPPort, HTTPSPort: rack.HTTPSPort,
 	}
+	troubles, err := s.VisibleTroubles(ctx, v, "")
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	info.Troubles = len(troubles)
 	ready := 0
 	for n := range v.Nodes() {
 		info.Nodes++

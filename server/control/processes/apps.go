@@ -8,7 +8,6 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 	"slipway/server/control/releases"
-	"slipway/server/steps"
 )
 
 // ListApps lists the apps that the caller may see.
@@ -17,10 +16,18 @@ func (s Processes) ListApps(ctx context.Context, _ *pb.ListAppsRequest) (*pb.Doc
 	if err != nil {
 		return nil, pb.Error(err)
 	}
+	all, err := s.VisibleTroubles(ctx, v, "")
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	troubles := map[api.AppName][]api.Trouble{}
+	for _, t := range all {
+		troubles[t.App] = append(troubles[t.App], t)
+	}
 	apps := []api.AppInfo{}
 	for a := range v.Apps() {
 		if s.Cfg.Callers.Visible(ctx, a.Name) {
-			apps = append(apps, appInfo(v, a))
+			apps = append(apps, appInfo(v, a, troubles[a.Name]))
 		}
 	}
 	return core.Docs(apps, nil)
@@ -32,7 +39,7 @@ func (s Processes) GetApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, 
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	return core.Doc(appInfo(v, a), nil)
+	return core.Doc(s.describeApp(ctx, v, a))
 }
 
 // CreateApp creates an app.
@@ -97,7 +104,13 @@ func (s Processes) CancelDeployment(ctx context.Context, r *pb.AppRequest) (*pb.
 	return core.Doc(d, err)
 }
 
-func appInfo(v *state.View, a *api.App) api.AppInfo {
+// describeApp describes an app with its troubles.
+func (s Processes) describeApp(ctx context.Context, v *state.View, a *api.App) (api.AppInfo, error) {
+	troubles, err := s.VisibleTroubles(ctx, v, a.Name)
+	return appInfo(v, a, troubles), err
+}
+
+func appInfo(v *state.View, a *api.App, troubles []api.Trouble) api.AppInfo {
 	info := api.AppInfo{
 		Name: a.Name, Status: appStatus(v, a), Release: a.Release, Deployment: a.Deployment,
 		Locked: a.Locked, Created: a.Created, Pauses: a.Pauses, Origin: a.Origin, Expires: a.Expires,
@@ -105,10 +118,23 @@ func appInfo(v *state.View, a *api.App) api.AppInfo {
 	if spec := sharedResource(v, a); spec != nil {
 		info.Resource = spec.Resource
 	}
-	if info.Status == "running" {
-		info.Down = api.TextsOf(steps.Down(v, a))
+	var summaries, down []string
+	for _, t := range troubles {
+		summaries = append(summaries, t.Summary)
+		if service, ok := serviceOf(&t); ok && t.State == api.TroubleDown && info.Status == "running" {
+			down = append(down, string(service))
+		}
 	}
+	info.Troubles, info.Down = api.TextsOf(summaries), api.TextsOf(down)
 	return info
+}
+
+// serviceOf returns the service whose copies have a trouble; false for other troubles.
+func serviceOf(t *api.Trouble) (api.ServiceName, bool) {
+	if t.Kind == api.TroubleDatabase {
+		return api.ResourceName(t.Object).Service(), true
+	}
+	return api.ServiceName(t.Object), t.Kind == api.TroubleService
 }
 
 // appStatus returns the status of an app as users see it.

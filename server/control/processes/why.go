@@ -37,7 +37,22 @@ func (s Processes) GetWhy(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 			w.Causes = slices.Insert(w.Causes, i, api.Cause{Object: w.Object, Text: text})
 		}
 	}
+	if err == nil {
+		w.Troubles, err = s.troublesOf(ctx, v, a, r.GetId())
+	}
 	return core.Doc(w, err)
+}
+
+// troublesOf returns the troubles of an app, or of one of its services: those of its copies and its certificates.
+func (s Processes) troublesOf(ctx context.Context, v *state.View, a *api.App, id string) ([]api.Trouble, error) {
+	all, err := s.VisibleTroubles(ctx, v, a.Name)
+	return slices.DeleteFunc(all, func(t api.Trouble) bool {
+		service, ok := serviceOf(&t)
+		if t.Kind == api.TroubleCertificate {
+			service, ok = v.HostService(a.Name, t.Object), true
+		}
+		return id != "" && (!ok || string(service) != id)
+	}), err
 }
 
 // why finds the object and explains it.
@@ -121,6 +136,12 @@ func (w *whyBuilder) app(a *api.App) {
 		}
 	}
 	d, ok := w.view.Deployment(a.Deployment)
+	for b := range w.view.Builds(a.Name) { // the newest
+		if b.Status == api.BuildFailed && (!ok || b.Created.After(d.Created)) {
+			w.build(b)
+		}
+		break
+	}
 	if !ok {
 		w.add(a.Created, string(a.Name), "was created and never deployed")
 		return

@@ -66,18 +66,29 @@ func databases(v *state.View, a *api.App) iter.Seq[*api.ServiceSpec] {
 func LastVerified(v *state.View) iter.Seq2[api.ServiceKey, time.Time] {
 	return func(yield func(api.ServiceKey, time.Time) bool) {
 		for a := range v.Apps() {
-			for spec := range databases(v, a) {
-				k := api.ServiceKey{App: a.Name, Service: spec.Name}
-				_, since := runs(v, k)
-				for _, b := range v.Backups(a.Name, spec.Name) {
-					if b.Status == api.BackupProved {
-						since = b.Created
-						break
-					}
-				}
-				if !since.IsZero() && !yield(k, since) {
+			for k, since := range LastVerifiedOf(v, a) {
+				if !yield(k, since) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// LastVerifiedOf is LastVerified for one app.
+func LastVerifiedOf(v *state.View, a *api.App) iter.Seq2[api.ServiceKey, time.Time] {
+	return func(yield func(api.ServiceKey, time.Time) bool) {
+		for spec := range databases(v, a) {
+			k := api.ServiceKey{App: a.Name, Service: spec.Name}
+			_, since := runs(v, k)
+			for _, b := range v.Backups(a.Name, spec.Name) {
+				if b.Status == api.BackupProved {
+					since = b.Created
+					break
+				}
+			}
+			if !since.IsZero() && !yield(k, since) {
+				return
 			}
 		}
 	}

@@ -1,0 +1,64 @@
+package api
+
+import "time"
+
+// TroubleKind says what kind of object has a trouble. Later versions may add kinds.
+type TroubleKind string
+
+// The kinds of trouble.
+const (
+	TroubleService     TroubleKind = "service"
+	TroubleDatabase    TroubleKind = "database" // a resource that the rack runs
+	TroubleNode        TroubleKind = "node"
+	TroubleServer      TroubleKind = "server"
+	TroubleDisk        TroubleKind = "disk"
+	TroubleVolume      TroubleKind = "volume"
+	TroubleBackup      TroubleKind = "backup" // its object is the resource
+	TroubleCertificate TroubleKind = "certificate"
+	TroubleBuild       TroubleKind = "build"      // its object is the app
+	TroubleDeployment  TroubleKind = "deployment" // its object is the app
+	TroubleTimer       TroubleKind = "timer"
+	TroubleDrain       TroubleKind = "drain" // of log lines
+	TroubleAWS         TroubleKind = "aws"
+	TroublePool        TroubleKind = "pool"
+	TroubleUpgrade     TroubleKind = "upgrade"
+)
+
+// The states of a service or database that has a trouble.
+const (
+	TroubleDown     = "down"     // no copy is ready
+	TroubleCrashing = "crashing" // copies are ready now, but they end again and again
+	TroubleDegraded = "degraded" // some copies are missing
+)
+
+// Trouble is something that is wrong now.
+type Trouble struct {
+	// Key is the same as long as the object has a trouble, also if State changes: "service/shop/web". See TroubleKey.
+	Key  string      `json:"key"`
+	Kind TroubleKind `json:"kind"`
+	// App is "" for a trouble of the rack. Object is the name of what has the trouble; for machines, the ID.
+	App    AppName `json:"app,omitempty"`
+	Object string  `json:"object"`
+	// State is one word: "down", "late", "failed". Summary says it in a few, without the app: "web is down".
+	State   string `json:"state"`
+	Summary string `json:"summary"`
+	// Urgent means that something does not serve, or that data are at risk now.
+	Urgent bool `json:"urgent,omitempty"`
+	// Since is when it began. If the state does not record that, it is when the leader noticed it.
+	Since time.Time `json:"since,omitzero"`
+	// Evidence has what the rack knows about it, one fact each.
+	Evidence []string `json:"evidence,omitempty"`
+	// Next has command lines that can be typed as they stand, in this order. Advice says what they cannot do.
+	Next   []string `json:"next,omitempty"`
+	Advice string   `json:"advice,omitempty"`
+	// Cause is the key of the trouble that causes this one; "" for none. The caller may not be allowed to see it.
+	Cause string `json:"cause,omitempty"`
+}
+
+// TroubleKey returns the key of the trouble of an object. app is "" for an object of the rack.
+func TroubleKey(kind TroubleKind, app AppName, object string) string {
+	if app == "" {
+		return string(kind) + "/" + object
+	}
+	return string(kind) + "/" + string(app) + "/" + object
+}

@@ -1,0 +1,81 @@
+package troubles
+
+import (
+	"fmt"
+
+	"slipway/api"
+	"slipway/raftstore/managed"
+)
+
+// cloudIndex has the records of AWS that have a problem, by app. Those of deleted apps are under "".
+type cloudIndex struct {
+	resources map[api.AppName][]*managed.Resource
+	values    map[api.AppName]*managed.Values
+}
+
+func (s *search) cloudIndex() *cloudIndex {
+	if s.cloud != nil {
+		return s.cloud
+	}
+	s.cloud = &cloudIndex{map[api.AppName][]*managed.Resource{}, map[api.AppName]*managed.Values{}}
+	cloud, ok := s.v.Cloud()
+	if !ok {
+		return s.cloud
+	}
+	for i := range cloud.Resources {
+		if r := &cloud.Resources[i]; atAWS(r) != "" {
+			owner := r.App
+			if a, ok := s.v.App(r.App); !ok || a.Deleting || !a.Created.Equal(r.Born) {
+				owner = ""
+			}
+			s.cloud.resources[owner] = append(s.cloud.resources[owner], r)
+		}
+	}
+	for i := range cloud.Values {
+		if values := &cloud.Values[i]; values.Problem != "" {
+			s.cloud.values[values.App] = values
+		}
+	}
+	return s.cloud
+}
+
+// atAWS returns what is wrong with a resource; "" for nothing.
+func atAWS(r *managed.Resource) string {
+	if r.Problem == "" && r.State == managed.Lost {
+		return "somebody has deleted it at AWS"
+	}
+	return r.Problem
+}
+
+// aws finds the resources of an app for which AWS refuses a call, or that it has lost, and variables that it withholds.
+func (s *search) aws(a *api.App) {
+	s.resourcesAtAWS(a.Name)
+	if values := s.cloudIndex().values[a.Name]; values != nil && values.Born.Equal(a.Created) {
+		s.add(api.Trouble{
+			Kind: api.TroubleAWS, App: a.Name, Object: "variables", State: "refused",
+			Summary: "variables cannot be read from AWS", Evidence: []string{values.Problem},
+			Next: []string{command(a.Name, "events")},
+		})
+	}
+}
+
+// orphansAtAWS finds the same for the resources of deleted apps, which cost money until they are gone.
+func (s *search) orphansAtAWS() { s.resourcesAtAWS("") }
+
+func (s *search) resourcesAtAWS(app api.AppName) {
+	for _, r := range s.cloudIndex().resources[app] {
+		t := api.Trouble{
+			Kind: api.TroubleAWS, App: app, Object: r.ID, State: "refused", Since: r.ProblemSince,
+			Summary:  fmt.Sprintf("%s has a problem at AWS", r.Name),
+			Evidence: []string{fmt.Sprintf("%s %s is %s: %s", r.Type, r.ID, r.Phase, atAWS(r))},
+			Next:     []string{command(app, "resources")},
+		}
+		if r.State == managed.Lost {
+			t.State, t.Summary, t.Urgent = "gone", fmt.Sprintf("%s is gone at AWS", r.Name), true
+		}
+		if app == "" {
+			t.Next = []string{command("", "aws")}
+		}
+		s.add(t)
+	}
+}

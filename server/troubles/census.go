@@ -1,0 +1,184 @@
+package troubles
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// A slot is in a crash loop after loopCrashes crashes, each at most loopGap after the one before. The loop is over when
+// the next crash is overdue: after twice the longer of the last gaps, and loopSlack for the back-off and the start.
+const (
+	loopCrashes = 3
+	loopGap     = time.Hour
+	loopSlack   = 2 * time.Minute
+)
+
+// census is what troubles need to know about the processes of a service. It does not depend on the time.
+type census struct {
+	ready, live int // copies
+	// starting is the oldest copy that was never ready, and sick the oldest that was and is not any more.
+	starting, sick *api.Process
+	leaving        time.Time    // when a live copy was last taken out of service
+	last           *api.Process // the copy that ended last
+	loops          []loop       // the newest first
+	// runs has a process of the newest run of each timer that has ended, a failed one if there is any. unplaced has the
+	// oldest one that waits for a node.
+	runs, unplaced map[api.TimerName]*api.Process
+	hook           *api.Process // the newest hook after a deployment
+}
+
+// loop is a series of crashes in one slot.
+type loop struct {
+	crashes     int
+	more        bool // earlier records may be deleted
+	first, over time.Time
+	last        *api.Process
+}
+
+// Memo keeps the census of each service until its processes change. The zero value is ready to use.
+type Memo struct{ entries map[api.ServiceKey]*memoEntry }
+
+type memoEntry struct {
+	stamp state.Stamp
+	used  bool
+	census
+}
+
+// census returns the census of a service.
+func (s *search) census(k api.ServiceKey) *census {
+	stamp, e := s.v.StampOf(k), s.Memo.entries[k]
+	if e == nil || e.stamp != stamp {
+		if s.Memo.entries == nil {
+			s.Memo.entries = map[api.ServiceKey]*memoEntry{}
+		}
+		e = &memoEntry{stamp: stamp, census: count(s.v, k)}
+		s.Memo.entries[k] = e
+	}
+	e.used = true
+	return &e.census
+}
+
+// sweep forgets the services that nobody has asked for since the last sweep.
+func (m *Memo) sweep() {
+	maps.DeleteFunc(m.entries, func(_ api.ServiceKey, e *memoEntry) bool {
+		unused := !e.used
+		e.used = false
+		return unused
+	})
+}
+
+func count(v *state.View, k api.ServiceKey) (c census) {
+	var crashed []*api.Process
+	for p := range v.ProcessesOf(k) {
+		switch {
+		case p.Kind == api.KindService && p.Live():
+			c.addLive(p)
+		case p.Kind == api.KindService:
+			if c.last == nil || ended(p).After(ended(c.last)) {
+				c.last = p
+			}
+			if hasCrashed(p) {
+				crashed = append(crashed, p)
+			}
+		case p.Run == nil:
+		case p.Kind == api.KindTimer:
+			c.addRun(p)
+		case p.Run.Hook == api.HookAfter && (c.hook == nil || p.Created.After(c.hook.Created)):
+			c.hook = p
+		}
+	}
+	c.loops = loopsOf(crashed)
+	return c
+}
+
+func (c *census) addLive(p *api.Process) {
+	c.live++
+	switch {
+	case p.Ready:
+		c.ready++
+	case p.Desired != api.DesiredRun:
+		c.leaving = latest(c.leaving, p.DrainSince)
+	case p.ReadyAt.IsZero():
+		c.starting = older(c.starting, p)
+	default:
+		c.sick = older(c.sick, p)
+	}
+}
+
+func (c *census) addRun(p *api.Process) {
+	if c.runs == nil {
+		c.runs, c.unplaced = map[api.TimerName]*api.Process{}, map[api.TimerName]*api.Process{}
+	}
+	name := p.Run.Timer
+	switch known := c.runs[name]; {
+	case p.Live() && p.Node == "":
+		c.unplaced[name] = older(c.unplaced[name], p)
+	case p.Live() || p.Desired != api.DesiredRun: // it has no result yet, or was stopped on purpose
+	case known == nil || p.Created.After(known.Created) || p.Created.Equal(known.Created) && hasFailed(p):
+		c.runs[name] = p
+	}
+}
+
+// older returns the process that was created first. a may be nil.
+func older(a, b *api.Process) *api.Process {
+	if a == nil || b.Created.Before(a.Created) {
+		return b
+	}
+	return a
+}
+
+// ended returns when a process ended. The clock of its node may be behind.
+func ended(p *api.Process) time.Time { return latest(p.Observed.Finished, p.Created) }
+
+// hasCrashed reports whether a copy ended although it should run and its node was not lost.
+func hasCrashed(p *api.Process) bool {
+	return !p.Live() && p.Desired == api.DesiredRun && p.Observed.State != api.StateLost
+}
+
+// hasFailed reports whether a command that runs once has ended without success.
+func hasFailed(p *api.Process) bool {
+	return !p.Live() && (p.Observed.State != api.StateExited || p.Observed.ExitCode != 0)
+}
+
+// loopsOf finds the crash loops, at most one for each slot of a release.
+func loopsOf(crashed []*api.Process) (loops []loop) {
+	slices.SortFunc(crashed, func(a, b *api.Process) int {
+		return cmp.Or(cmp.Compare(a.Release, b.Release), cmp.Compare(a.Slot, b.Slot), ended(b).Compare(ended(a)),
+			cmp.Compare(a.ID, b.ID))
+	})
+	for len(crashed) > 0 {
+		n := 1
+		for n < len(crashed) && crashed[n].Release == crashed[0].Release && crashed[n].Slot == crashed[0].Slot {
+			n++
+		}
+		if l := loopOf(crashed[:n]); l.crashes >= loopCrashes {
+			loops = append(loops, l)
+		}
+		crashed = crashed[n:]
+	}
+	slices.SortStableFunc(loops, func(a, b loop) int { return ended(b.last).Compare(ended(a.last)) })
+	return loops
+}
+
+// loopOf returns the last series in the crashes of a slot, which are sorted from new to old.
+func loopOf(slot []*api.Process) loop {
+	n, longest := 1, time.Duration(0)
+	for ; n < len(slot); n++ {
+		gap := ended(slot[n-1]).Sub(ended(slot[n]))
+		if gap > loopGap {
+			break
+		}
+		if n < loopCrashes {
+			longest = max(longest, gap)
+		}
+	}
+	return loop{
+		crashes: n, more: n == len(slot) && slot[n-1].Attempt > 0, last: slot[0],
+		first: ended(slot[n-1]), over: ended(slot[0]).Add(2*longest + loopSlack),
+	}
+}

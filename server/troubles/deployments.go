@@ -1,0 +1,60 @@
+package troubles
+
+import (
+	"fmt"
+
+	"slipway/api"
+)
+
+// deployments finds an app whose last deployment has failed, or whose hook after it has.
+func (s *search) deployments(a *api.App) {
+	for d := range s.v.Deployments(a.Name) {
+		if d.Status != api.DeployFailed && d.Status != api.DeploySucceeded {
+			continue // it has no result yet, or a user has ended it
+		}
+		if !s.recent(a, d.Ended) {
+			return
+		}
+		t := api.Trouble{Kind: api.TroubleDeployment, App: a.Name, Object: string(a.Name), State: "failed"}
+		if d.Status == api.DeployFailed {
+			t.Summary, t.Since, t.Urgent = "the last deployment has failed", d.Ended, a.Release == ""
+			t.Evidence, t.Next = s.failure(a, d), []string{command(a.Name, "why", string(d.ID))}
+			s.add(t)
+		} else if p := s.failedHook(d); p != nil {
+			t.Summary, t.Since = fmt.Sprintf("the hook %s of %s has failed", api.HookAfter, p.Service), ended(p)
+			t.Evidence, t.Next = ending(p), []string{logsOf(p)}
+			s.add(t)
+		}
+		return
+	}
+}
+
+// failure returns the evidence of a failed deployment.
+func (s *search) failure(a *api.App, d *api.Deployment) []string {
+	evidence := []string{d.Cause}
+	if f := d.Failure; f != nil {
+		evidence = []string{f.Reason, lastLine(f.Lines)}
+	}
+	if r, ok := s.v.Release(a.Release); ok {
+		evidence = append(evidence, fmt.Sprintf("v%d is still the active release", r.Number))
+	}
+	return evidence
+}
+
+// failedHook returns a hook that ran after a deployment and failed; nil for none.
+func (s *search) failedHook(d *api.Deployment) *api.Process {
+	r, ok := s.v.Release(d.Release)
+	if !ok {
+		return nil
+	}
+	for i := range r.Services {
+		if len(r.Services[i].Hooks) == 0 {
+			continue
+		}
+		p := s.census(api.ServiceKey{App: d.App, Service: r.Services[i].Name}).hook
+		if p != nil && p.Run.Deployment == d.ID && p.Desired == api.DesiredRun && hasFailed(p) {
+			return p
+		}
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+package troubles
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// Input is what Find cannot read from the state.
+type Input struct {
+	Now time.Time
+	// App limits the search to the troubles of one app; "" finds all.
+	App api.AppName
+	// Leader is when this server became the leader, and Servers is what it has heard of the others.
+	Leader  time.Time
+	Servers []api.Server
+	// Drains is what the nodes report about the drains; see NoteDrains.
+	Drains []Drain
+	// Memo saves work, and never changes the result. It may be nil.
+	Memo *Memo
+}
+
+// ofRack has the kinds whose troubles belong to no app.
+var ofRack = []func(*search){
+	(*search).servers,
+	(*search).nodes,
+	(*search).pools,
+	(*search).upgrade,
+	(*search).rackCertificates,
+	(*search).rackDrains,
+	(*search).orphansAtAWS,
+}
+
+// ofApp has the kinds whose troubles belong to an app. They are not called for one that is being deleted.
+var ofApp = []func(*search, *api.App){
+	(*search).services,
+	(*search).backups,
+	(*search).certificates,
+	(*search).builds,
+	(*search).deployments,
+	(*search).timers,
+	(*search).drains,
+	(*search).aws,
+}
+
+// search is one call of Find.
+type search struct {
+	Input
+	v     *state.View
+	found []api.Trouble
+	names certificateIndex // nil until it is needed
+	cloud *cloudIndex      // nil until it is needed
+}
+
+// Find returns what is wrong now: the urgent troubles first, and of those first the ones of the rack.
+func Find(v *state.View, in Input) []api.Trouble {
+	s := &search{Input: in, v: v, found: []api.Trouble{}}
+	if s.Memo == nil {
+		s.Memo = &Memo{}
+	}
+	if in.App == "" {
+		for _, find := range ofRack {
+			find(s)
+		}
+		for a := range v.Apps() {
+			s.app(a)
+		}
+		s.Memo.sweep()
+	} else if a, ok := v.App(in.App); ok {
+		s.app(a)
+	}
+	slices.SortFunc(s.found, func(a, b api.Trouble) int {
+		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), cmp.Compare(a.App, b.App), cmp.Compare(a.Key, b.Key))
+	})
+	return s.found
+}
+
+func (s *search) app(a *api.App) {
+	if a.Deleting {
+		return
+	}
+	for _, find := range ofApp {
+		find(s, a)
+	}
+}
+
+func rank(t *api.Trouble) int {
+	if t.Urgent {
+		return 0
+	}
+	return 1
+}
+
+// add adds a trouble. It sets the key, leaves out evidence that is empty, and shortens the rest.
+func (s *search) add(t api.Trouble) {
+	t.Key, t.Since = api.TroubleKey(t.Kind, t.App, t.Object), t.Since.UTC()
+	var evidence []string
+	for _, text := range t.Evidence {
+		if text != "" {
+			evidence = append(evidence, clip(text))
+		}
+	}
+	t.Evidence = evidence
+	s.found = append(s.found, t)
+}
+
+// latest returns the latest of some times.
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -1,0 +1,333 @@
+package troubles_test
+
+import (
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/api/managed"
+	"slipway/api/pools"
+	"slipway/raftstore/buckets"
+	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
+	"slipway/server/troubles"
+)
+
+const day = 24 * time.Hour
+
+func running(t *testing.T) *rack {
+	return newRack(t, "node n1", "release v1 web=1", "promote v1", "run 20s")
+}
+
+func servers(r *rack, names ...string) {
+	for _, name := range names {
+		r.in.Servers = append(r.in.Servers,
+			api.Server{ID: name, Name: name, Voter: true, Status: "alive", Version: "1", Formats: state.Formats()})
+	}
+}
+
+func TestServerIsAway(t *testing.T) {
+	r := running(t)
+	servers(r, "s1", "s2", "s3")
+	r.in.Leader, r.in.Servers[1].Status, r.in.Servers[2].Status = r.Now(), "silent", "silent"
+	r.want() // a new leader has heard of nobody
+	r.in.Servers[1].Status = "alive"
+	r.do("run 6s")
+	r.says(r.want("server/s3 away")[0], "2 of 3 voters answer", "slipway rack servers remove s3")
+	r.in.Servers[2].Status = "alive"
+	r.want()
+}
+
+func TestAgentHasFailed(t *testing.T) {
+	r := running(t)
+	r.apply(state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Problem: "containerd does not answer"}})
+	r.says(r.want("node/n2 failed")[0], "node two", "containerd does not answer")
+	r.apply(state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
+	r.want()
+}
+
+func TestUpgradeIsNotFinished(t *testing.T) {
+	r := running(t)
+	servers(r, "s1", "s2")
+	r.want()
+	r.in.Servers[0].Version, r.in.Servers[0].Formats.Newest = "2", state.FormatNewest+1
+	r.says(r.want("upgrade/rack unfinished")[0], "version 1: server s2", "version 2: server s1")
+	r.in.Servers[1].Version, r.in.Servers[1].Formats.Newest = "2", state.FormatNewest+1
+	r.says(r.want("upgrade/rack unfinished")[0], "slipway rack upgrade --finish")
+	r.in.Servers[0].Formats, r.in.Servers[1].Formats = state.Formats(), state.Formats()
+	n, _ := r.State.View().Node("n1")
+	node := *n
+	node.Version = "1"
+	r.apply(state.RegisterNode{Node: node})
+	r.says(r.want("upgrade/rack unfinished")[0], "version 1: n1")
+	node.Version = "2"
+	r.apply(state.RegisterNode{Node: node})
+	r.want()
+}
+
+func TestFailedBuild(t *testing.T) {
+	r := running(t)
+	ids := api.NewIDs(9)
+	build := func(end state.EndBuild) api.BuildID {
+		end.Build = ids.Build()
+		r.apply(state.CreateBuild{Build: api.Build{ID: end.Build, App: "shop"}}, end)
+		r.do("run 1s")
+		return end.Build
+	}
+	build(state.EndBuild{Failure: "cancelled by ann"})
+	r.want()
+	id := build(state.EndBuild{Failure: "RUN make: exit code 2\ncc main.c\nmain.c:3: no such type\n"})
+	build(state.EndBuild{Failure: "it was stopped: cancelled by ann"})
+	r.says(r.want("build/shop/shop failed")[0], "RUN make: exit code 2", "last line: main.c:3: no such type",
+		"slipway builds info "+string(id)+" -a shop")
+	build(state.EndBuild{Release: &api.Release{ID: ids.Release(), App: "shop"}})
+	r.want()
+	build(state.EndBuild{Failure: "again"})
+	r.want("build/shop/shop failed")
+	r.skip(day)
+	r.want()
+}
+
+func TestFailedFirstBuildStays(t *testing.T) {
+	r := newRack(t, "node n1")
+	r.apply(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}}, state.EndBuild{Build: "B1", Failure: "no"})
+	r.skip(2 * day)
+	r.want("build/shop/shop failed")
+}
+
+func TestBuildFindsNoNode(t *testing.T) {
+	r := newRack(t, "node n1", "drain n1", "build", "run 1s")
+	r.want()
+	r.skip(6 * time.Minute)
+	r.want("build/shop/shop waiting")
+	r.do("undrain n1", "run 1s")
+	r.want()
+}
+
+func TestFailedDeployment(t *testing.T) {
+	r := newRack(t, "node n1", "release v1 web=1 behave=(crash=200ms)", "promote v1", "run 30s")
+	r.says(r.want("deployment/shop/shop failed")[0], "code 1", "last line: panic: no database")
+	r.do("release v2 web=1", "promote v2", "run 30s")
+	r.want()
+	r.do("release v3 web=1 behave=(crash=200ms)", "promote v3", "run 30s")
+	r.says(r.want("deployment/shop/shop failed")[0], "v2 is still the active release")
+	r.skip(day)
+	r.want()
+}
+
+func TestFailedHookAfterADeployment(t *testing.T) {
+	r := newRack(t, "node n1", "release v1 web=1 hooks", "promote v1")
+	for range 600 {
+		r.do("run 100ms")
+		for p := range r.State.View().LiveProcesses() {
+			if p.Run != nil && p.Run.Hook == api.HookAfter && p.Observed.State == api.StateRunning {
+				r.crash(p)
+			}
+		}
+	}
+	r.says(r.want("deployment/shop/shop failed")[0], "after-promote", "code 7")
+	r.do("release v2 web=1 hooks", "promote v2", "run 60s")
+	r.want()
+}
+
+func TestFailedTimer(t *testing.T) {
+	r := newRack(t, "node n1", "release v1 web=1 timer=@hourly behave=(taskfails)", "promote v1", "run 20s")
+	r.want()
+	r.skip(time.Hour - 20*time.Second)
+	r.do("run 10s")
+	r.says(r.want("timer/shop/t failed")[0], "code 1", "last line: relation exists already", "slipway timers run t -a shop")
+	r.apply(state.SetTimer{App: "shop", Timer: "t", Suspended: true})
+	r.want()
+	r.apply(state.SetTimer{App: "shop", Timer: "t"})
+	r.do("release v2 web=1 timer=@hourly", "promote v2", "run 50s")
+	r.want("timer/shop/t failed") // nothing shows yet that it works
+	r.skip(time.Hour - time.Minute)
+	r.do("run 10s")
+	r.want()
+	r.do("drain n1", "scale web=0", "run 50s")
+	r.skip(time.Hour - time.Minute)
+	r.do("run 10s")
+	r.skip(6 * time.Minute)
+	r.want("timer/shop/t waiting")
+}
+
+// database returns a rack with a database, and a function that ends its next backup.
+func database(t *testing.T) (*rack, func(api.BackupStatus, string) api.Backup) {
+	r := running(t)
+	r.deploy(func(next *api.Release) {
+		db := next.Services[0]
+		db.Name, db.Resource, db.Port, db.Singleton = "resource-db", "postgres", api.Port{}, true
+		db.Volumes = []api.Volume{{Name: "data", Path: "/data"}}
+		next.Services = append(next.Services, db)
+	})
+	return r, func(status api.BackupStatus, message string) api.Backup {
+		t.Helper()
+		r.do("run 1s")
+		v := r.State.View()
+		b := api.Backup{ID: api.NewIDs(v.Index()).Backup(), App: "shop", Resource: "db", Status: api.BackupRunning,
+			Created: r.Now()}
+		for open := range v.BackupsOpen() {
+			b = *open
+		}
+		if b.Author == "" { // the rack has not begun one
+			r.apply(state.PutBackup{Backup: b})
+		}
+		b.Status, b.Message, b.Ended = status, message, r.Now()
+		r.apply(state.PutBackup{Backup: b})
+		return b
+	}
+}
+
+func TestBadOrLateBackup(t *testing.T) {
+	r, backup := database(t)
+	r.want()
+	for _, status := range []api.BackupStatus{api.BackupFailed, api.BackupDamaged, api.BackupUntried} {
+		backup(status, "table orders differs")
+		r.says(r.want("backup/shop/db " + string(status))[0], "table orders differs", "slipway resources backup db -a shop")
+		backup(api.BackupProved, "")
+		r.want()
+	}
+	r.skip(29 * time.Hour) // the backup of the night begins, and hangs
+	r.want()
+	r.skip(2 * time.Hour)
+	r.says(r.want("backup/shop/db late")[0], "the newest proved backup is")
+	backup(api.BackupProved, "")
+	r.want()
+	r.do("down n1", "run 40s")
+	r.skip(31 * time.Hour)
+	for _, one := range r.find() {
+		if one.Kind == api.TroubleBackup && one.Cause == "database/shop/db" {
+			return
+		}
+	}
+	t.Errorf("the database is not the cause of a late backup: %+v", r.find())
+}
+
+func TestBackupIsNotInTheBucket(t *testing.T) {
+	r, backup := database(t)
+	store := buckets.BackupStore{Endpoint: "https://s3.example.com", Bucket: "b", AccessKey: "k", Sealed: []byte("s")}
+	r.apply(state.PutBackupStore{Store: store})
+	b := backup(api.BackupProved, "")
+	r.apply(state.StoreBackup{Name: state.BackupName(&b), Problem: "access denied"})
+	r.says(r.want("backup/shop/db unstored")[0], "access denied")
+	r.apply(state.RemoveBackupStore{})
+	r.want()
+}
+
+const host = "www.example.com"
+
+func withDomain(t *testing.T) *rack {
+	r := running(t)
+	r.deploy(func(next *api.Release) { next.Services[0].Domains = []string{host} })
+	return r
+}
+
+func certificate(r *rack, id, name string) state.PutCertificate {
+	c := state.Certificate{ID: id, Hosts: []string{name}, Chain: r.Now().String(), Sealed: []byte("key"),
+		From: r.Now(), Until: r.Now().Add(90 * day)}
+	if id == name {
+		c.Automatic, c.Renew = true, r.Now().Add(60*day)
+	}
+	return state.PutCertificate{Certificate: c}
+}
+
+func TestCertificateIsNotRenewed(t *testing.T) {
+	r := withDomain(t)
+	r.want() // without a CA, the rack is not meant to get one
+	r.apply(state.PutCertifier{Certifier: state.Certifier{
+		CertificateAuthority: api.CertificateAuthority{Directory: "https://ca.example.com"}, Sealed: []byte("key")}})
+	r.apply(state.FailCertificate{Host: host, Problem: "it has no DNS record", Next: r.Now().Add(time.Hour)})
+	r.says(r.want("certificate/shop/" + host + " missing")[0], "no DNS record", "next attempt at")
+	r.apply(certificate(r, host, host))
+	r.want()
+	r.skip(60*day + time.Minute)
+	r.want()
+	r.skip(time.Hour) // and no attempt has left a record
+	r.want("certificate/shop/" + host + " late")
+	r.apply(state.FailCertificate{Host: host, Problem: "the CA answers 503"})
+	r.says(r.want("certificate/shop/" + host + " late")[0], "answers 503", "slipway certs renew "+host)
+	r.skip(30 * day)
+	r.says(r.want("certificate/shop/" + host + " expired")[0], "has expired", "ends at 2026-04-01")
+	if list := troubles.Expiries(r.State.View(), r.Now()); len(list) != 1 || list[0].Until.After(r.Now()) {
+		t.Errorf("expiries: %+v", list)
+	}
+	r.apply(certificate(r, host, host))
+	r.want()
+	r.deploy(func(next *api.Release) { next.Services[0].Domains = nil })
+	r.skip(100 * day)
+	r.want()
+}
+
+func TestImportedCertificateExpires(t *testing.T) {
+	r := withDomain(t)
+	r.apply(certificate(r, "imported:a", "*.example.com"), certificate(r, "imported:b", "*.shop.rack.test"))
+	r.skip(75 * day)
+	r.want()
+	r.skip(2 * day)
+	r.want("certificate/*.shop.rack.test expiring", "certificate/shop/"+host+" expiring")
+	r.skip(14 * day)
+	r.want("certificate/*.shop.rack.test expired", "certificate/shop/"+host+" expired")
+	r.apply(certificate(r, "imported:c", host), state.RemoveCertificate{ID: "imported:b"})
+	r.want()
+}
+
+func TestDrainDropsLines(t *testing.T) {
+	r := running(t)
+	r.apply(state.PutDrain{Drain: state.Drain{Name: "logs", URL: "syslog://logs.example.com", Sealed: []byte("s")}})
+	created := r.Now()
+	r.do("run 1s")
+	leader := r.Now()
+	report := func(counts ...api.DrainCounts) {
+		d := api.Drain{Name: "logs", Created: created}
+		for _, c := range counts {
+			d.Nodes = append(d.Nodes, api.DrainStatus{Node: "n1", DrainCounts: c})
+		}
+		r.in.Drains = troubles.NoteDrains(r.in.Drains, []api.Drain{d}, leader, r.Now())
+	}
+	report(api.DrainCounts{Dropped: 50}) // before this leader
+	r.want()
+	report(api.DrainCounts{Dropped: 50, Problem: "connection refused"})
+	r.says(r.want("drain/logs failed")[0], "on n1: connection refused", "slipway drains test logs")
+	report() // the node does not answer
+	report(api.DrainCounts{Dropped: 57})
+	report(api.DrainCounts{Dropped: 2}) // its agent has started again
+	r.says(r.want("drain/logs dropping")[0], "dropped lines: 9")
+	r.skip(11 * time.Minute)
+	report(api.DrainCounts{Dropped: 2})
+	r.want()
+	report(api.DrainCounts{Dropped: 3})
+	r.says(r.want("drain/logs dropping")[0], "dropped lines: 1,")
+	r.apply(state.RemoveDrain{Name: "logs"})
+	r.want()
+}
+
+func TestAWSRefuses(t *testing.T) {
+	r := running(t)
+	a, _ := r.State.View().App("shop")
+	db := &records.Resource{Resource: managed.Resource{App: "shop", Name: "db", Type: "rds-postgres"}, Born: a.Created}
+	r.apply(records.SetAccount{Account: managed.Account{Region: "eu-west-1"}},
+		records.MoveResource{ID: "shop-db", To: managed.Creating, New: db, Asks: true})
+	r.want()
+	r.apply(records.NoteResource{ID: "shop-db", Problem: "DBParameterGroupNotFound"})
+	r.says(r.want("aws/shop/shop-db refused")[0], "db has a problem", "DBParameterGroupNotFound")
+	r.apply(records.NoteResource{ID: "shop-db", State: "available"})
+	r.want()
+	r.apply(records.PutValues{App: "shop", Born: a.Created, Sealed: []byte("s"), Problem: "TOKEN: access denied"})
+	r.says(r.want("aws/shop/variables refused")[0], "TOKEN: access denied")
+	r.apply(records.NoteResource{ID: "shop-db", State: records.Lost})
+	r.want("aws/shop/shop-db gone", "aws/shop/variables refused")
+	r.apply(records.NoteResource{ID: "shop-db", State: "available", Problem: "deletion protection is on"})
+	r.do("delete", "run 30s")
+	r.says(r.want("aws/shop-db refused")[0], "slipway aws")
+}
+
+func TestProviderFails(t *testing.T) {
+	r := running(t)
+	r.apply(state.SetGrowth{Pool: "default", Growth: &pools.Growth{Provider: pools.Command, Program: "/usr/lib/machines", Max: 3,
+		Idle: time.Hour}})
+	r.want()
+	r.apply(state.NoteProblem{Pool: "default", Problem: "quota exceeded"})
+	r.says(r.want("pool/default failed")[0], "quota exceeded")
+	r.apply(state.NoteProblem{Pool: "default"})
+	r.want()
+}

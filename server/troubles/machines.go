@@ -1,0 +1,64 @@
+package troubles
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"slipway/api"
+)
+
+// silenceMax is how long a new leader waits for the other servers, of which it has not heard yet.
+const silenceMax = 5 * time.Second
+
+// servers finds the servers that do not answer.
+func (s *search) servers() {
+	voters, answering := 0, 0
+	for _, one := range s.Servers {
+		if one.Voter {
+			voters++
+		}
+		if one.Voter && one.Status == "alive" {
+			answering++
+		}
+	}
+	for _, one := range s.Servers {
+		since := latest(one.Contact, s.Leader)
+		if one.Status == "alive" || s.Now.Sub(s.Leader) < silenceMax {
+			continue
+		}
+		s.add(api.Trouble{
+			Kind: api.TroubleServer, Object: one.ID, State: "away", Summary: "server " + one.Called() + " is away",
+			Urgent: true, Since: since,
+			Evidence: []string{fmt.Sprintf("%d of %d voters answer, and the rack needs %d", answering, voters, voters/2+1)},
+			Next:     []string{command("", "rack", "servers")},
+			Advice: "Start its machine, or slipway-server on it. If it is gone for good: " +
+				command("", "rack", "servers", "remove", one.ID),
+		})
+	}
+}
+
+// nodes finds the nodes that do not answer, or whose agent cannot start.
+func (s *search) nodes() {
+	for n := range s.v.Nodes() {
+		if !isAway(n) && n.Problem == "" {
+			continue
+		}
+		t := api.Trouble{
+			Kind: api.TroubleNode, Object: string(n.ID), State: "away", Summary: "node " + nodeName(n) + " is away",
+			Urgent: true, Since: n.Since, Evidence: []string{"its agent does not answer", n.Ending},
+			Next: []string{command("", "nodes", "info", string(n.ID))},
+			Advice: "Start its machine, or slipway-agent on it. If it is gone for good: " +
+				command("", "nodes", "remove", string(n.ID)),
+		}
+		if n.Problem != "" {
+			t.State, t.Summary, t.Evidence = "failed", "the agent of node "+nodeName(n)+" has failed", []string{n.Problem}
+			t.Advice = "On its machine, journalctl -u slipway-agent has the details."
+		}
+		s.add(t)
+	}
+}
+
+func isAway(n *api.Node) bool { return n.Status == api.NodeDown }
+
+func nodeName(n *api.Node) string { return cmp.Or(n.Name, string(n.ID)) }

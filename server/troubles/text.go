@@ -1,0 +1,75 @@
+package troubles
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/server/control/causes"
+)
+
+const (
+	evidenceMax = 400 // letters of one fact
+	namesMax    = 5   // in one list
+)
+
+// command returns a command line of the CLI, for an app or for the rack. It quotes what a shell would change.
+func command(app api.AppName, words ...string) string {
+	line := "slipway"
+	for _, w := range words {
+		if strings.ContainsFunc(w, special) || w == "" {
+			w = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+		}
+		line += " " + w
+	}
+	if app != "" {
+		line += " -a " + string(app)
+	}
+	return line
+}
+
+func special(r rune) bool {
+	return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.:/@", r))
+}
+
+// logsOf returns the command that prints the last lines of a process.
+func logsOf(p *api.Process) string {
+	return command(p.App, "logs", "--process", string(p.ID), "--last", "50", "--no-follow")
+}
+
+// clip returns a text on one line, and not longer than evidenceMax.
+func clip(text string) string {
+	letters := []rune(strings.Join(strings.Fields(text), " "))
+	if len(letters) > evidenceMax {
+		return string(letters[:evidenceMax]) + "…"
+	}
+	return string(letters)
+}
+
+// ending returns how a process ended, and its last line.
+func ending(p *api.Process) []string {
+	return []string{fmt.Sprintf("%s %s", p.ID, causes.Ending(p)), lastLine(p.Observed.Lines.All())}
+}
+
+// lastLine describes the last line that is not empty; "" if there is none.
+func lastLine(lines []string) string {
+	for _, line := range slices.Backward(lines) {
+		if strings.TrimSpace(line) != "" {
+			return "last line: " + line
+		}
+	}
+	return ""
+}
+
+// some lists the first names.
+func some(names []string) string {
+	if len(names) <= namesMax {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:namesMax], ", "), len(names)-namesMax)
+}
+
+// stamp formats a time. Evidence has no ages, so that it stays the same while nothing happens.
+func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") + " UTC" }
