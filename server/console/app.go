@@ -78,9 +78,14 @@ func showApp(l *call) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	wrong, err := l.wrong(l.app())
+	if err != nil {
+		return nil, err
+	}
 	last := deployments[:min(len(deployments), 6)]
 	return &page{Title: string(app.Name), Tab: "app", Parts: []part{
-		{ID: "app-head", Data: l.appHead(app, numbers, deployments, services)},
+		{ID: "app-head", Data: l.appHead(wrong.states(app)[0], numbers, deployments, services)},
+		{ID: "troubles", Data: wrong},
 		{ID: "services", Data: map[string]any{"App": app.Name, "Services": services, "Deploys": l.deploys()}},
 		{ID: "load", Data: l.graphs(deployments, numbers)},
 		{ID: "others", Data: map[string]any{"App": app.Name, "Others": others}},
@@ -91,7 +96,7 @@ func showApp(l *call) (*page, error) {
 }
 
 // appHead returns what the top of the page of an app says.
-func (l *call) appHead(app api.AppInfo, numbers map[api.ReleaseID]int, deployments []api.Deployment,
+func (l *call) appHead(app appState, numbers map[api.ReleaseID]int, deployments []api.Deployment,
 	services []serviceRow) map[string]any {
 	head := map[string]any{"App": app, "Number": numbers[app.Release], "Services": services, "Numbers": numbers}
 	if len(deployments) > 0 {
@@ -167,6 +172,7 @@ func showWhy(l *call) (*page, error) {
 	}
 	return &page{Title: "Why " + cmp.Or(of, string(l.app())), Tab: "why", Parts: []part{
 		{ID: "why", Data: map[string]any{"App": l.app(), "Of": of, "Why": why, "Services": services}},
+		{ID: "troubles", Data: &wrong{All: why.Troubles, App: l.app()}},
 		{ID: "failure", Data: map[string]any{"App": l.app(), "Failure": why.Failed, "Hint": portHint(why.Failed)}},
 	}}, nil
 }

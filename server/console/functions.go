@@ -36,6 +36,10 @@ func (c *Console) functions() template.FuncMap {
 		"dict":    dict,
 		"ranges":  rangeNames,
 		"form":    formNumber,
+		"firstLine": func(text string) string {
+			line, _, _ := strings.Cut(text, "\n")
+			return line
+		},
 		"short": func(id string) string { // of a digest or commit
 			return id[:min(len(id), 10)]
 		},
@@ -84,11 +88,11 @@ var tones = map[string]string{
 	"running": "ok", "ready": "ok", "healthy": "ok", "alive": "ok", "succeeded": "ok", "complete": "ok", "active": "ok",
 	"live": "ok", "kept": "ok",
 	"updating": "go", "promoting": "go", "pending": "go", "assigned": "go", "pulling": "go", "starting": "go",
-	"joining": "go", "stopping": "go",
+	"joining": "go", "stopping": "go", "building": "go",
 	"rolling-back": "warn", "rolling back": "warn", "draining": "warn", "cordoned": "warn", "waiting": "warn",
-	"paused": "warn", "suspended": "warn",
+	"paused": "warn", "suspended": "warn", "degraded": "warn", "in trouble": "warn",
 	"unhealthy": "bad", "failed": "bad", "crashed": "bad", "lost": "bad", "down": "bad", "silent": "bad",
-	"deleting": "bad", "no word": "bad",
+	"deleting": "bad", "no word": "bad", "crashing": "bad",
 }
 
 func tone(status string) string {

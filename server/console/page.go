@@ -27,6 +27,8 @@ func views() map[string]view {
 		"apps/{app}":                           showApp,
 		"apps/{app}/deployments":               showDeployments,
 		"apps/{app}/deployments/{id}":          showDeployment,
+		"apps/{app}/builds":                    showBuilds,
+		"apps/{app}/builds/{id}":               showBuild,
 		"apps/{app}/releases":                  showReleases,
 		"apps/{app}/releases/{id}":             showRelease,
 		"apps/{app}/logs":                      showLogs,
@@ -163,8 +165,13 @@ func navigation(l *call, p *page) (any, error) {
 		return nil, err
 	}
 	slices.SortFunc(apps, func(a, b api.AppInfo) int { return cmp.Compare(a.Name, b.Name) })
+	wrong, err := l.wrong("")
+	if err != nil {
+		return nil, err
+	}
 	more := max(0, len(apps)-appsShown)
 	return map[string]any{
-		"Rack": info, "Apps": apps[:len(apps)-more], "More": more, "App": l.app(), "Tab": p.Tab, "Who": l.who,
+		"Rack": info, "Apps": wrong.states(apps[:len(apps)-more]...), "More": more, "Troubles": len(wrong.All),
+		"App": l.app(), "Tab": p.Tab, "Who": l.who,
 	}, nil
 }

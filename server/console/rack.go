@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,17 +9,6 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 )
-
-// trouble is something that is wrong now, with the next step.
-type trouble struct {
-	Tone    string // warn or bad
-	What    string
-	Why     string
-	Since   time.Time
-	Next    string // what to do
-	Command string // what to type
-	Link    string // the page that says more
-}
 
 // nodeRow is a node with what it runs.
 type nodeRow struct {
@@ -53,7 +41,7 @@ func (n *nodeRow) State() string {
 
 // appRow is an app with its services.
 type appRow struct {
-	api.AppInfo
+	appState
 	Services []api.ServiceInfo
 }
 
@@ -98,13 +86,17 @@ func showRack(l *call) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	apps, moreApps, err := l.appRows(filter)
+	wrong, err := l.wrong("")
+	if err != nil {
+		return nil, err
+	}
+	apps, moreApps, err := l.appRows(filter, wrong)
 	if err != nil {
 		return nil, err
 	}
 	return &page{Title: "Rack " + info.Name, Tab: "rack", Parts: []part{
 		{ID: "rack-head", Data: map[string]any{"Rack": info, "Find": l.query("find")}},
-		{ID: "troubles", Data: troubles(servers, nodes, apps)},
+		{ID: "troubles", Data: wrong},
 		{ID: "apps", Data: map[string]any{"Apps": apps, "More": moreApps, "Find": filter, "Deploys": l.deploys()}},
 		{ID: "nodes", Data: map[string]any{"Nodes": nodes, "More": moreNodes, "Find": filter}},
 		{ID: "servers", Data: servers},
@@ -153,15 +145,18 @@ func countApps(processes []api.ProcessInfo) []appCount {
 	return out
 }
 
-// appRows returns the apps whose names contain a text, and how many more there are.
-func (l *call) appRows(filter string) (rows []appRow, more int, err error) {
+// appRows returns the apps whose names contain a text, those with troubles first, and how many more there are.
+func (l *call) appRows(filter string, w *wrong) (rows []appRow, more int, err error) {
 	apps, err := l.rack.Apps(l)
 	if err != nil {
 		return nil, 0, err
 	}
 	apps = slices.DeleteFunc(apps, func(a api.AppInfo) bool { return !strings.Contains(string(a.Name), filter) })
-	slices.SortFunc(apps, func(a, b api.AppInfo) int { return cmp.Compare(a.Name, b.Name) })
-	shown := apps[:min(len(apps), appsShown)]
+	states := w.states(apps...)
+	slices.SortFunc(states, func(a, b appState) int {
+		return cmp.Or(order(b.Ails)-order(a.Ails), cmp.Compare(a.Name, b.Name))
+	})
+	shown := states[:min(len(apps), appsShown)]
 	for _, a := range shown {
 		services, err := l.rack.Services(l, a.Name)
 		if err != nil && api.CodeOf(err) != api.CodeNotFound {
@@ -170,62 +165,6 @@ func (l *call) appRows(filter string) (rows []appRow, more int, err error) {
 		rows = append(rows, appRow{a, services})
 	}
 	return rows, len(apps) - len(shown), nil
-}
-
-// troubles lists what is wrong, the worst first.
-func troubles(servers []api.Server, nodes []nodeRow, apps []appRow) (out []trouble) {
-	for i := range servers {
-		if s := &servers[i]; s.Status != "alive" {
-			out = append(out, trouble{
-				Tone: "bad", What: "Server " + s.Called() + " does not answer", Since: s.Contact,
-				Next: "Start it again. If it is gone for good, remove it:", Command: "slipway rack servers remove " + s.Called(),
-			})
-		}
-	}
-	for i := range nodes {
-		switch n := &nodes[i]; {
-		case n.Status == api.NodeDown:
-			out = append(out, trouble{
-				Tone: "bad", What: "Node " + n.Name + " does not answer", Why: n.Problem, Since: n.Since,
-				Next:    "Its processes have moved, if there was room. Start it again, or remove it:",
-				Command: "slipway nodes remove " + n.Name,
-			})
-		case n.Problem != "":
-			out = append(out, trouble{Tone: "warn", What: "Node " + n.Name + " reports a problem", Why: n.Problem,
-				Since: n.Since})
-		}
-	}
-	for i := range apps {
-		out = append(out, troublesOf(&apps[i])...)
-	}
-	slices.SortStableFunc(out, func(a, b trouble) int { return cmp.Compare(a.Tone, b.Tone) }) // bad is before warn
-	return out
-}
-
-// troublesOf lists what is wrong with an app. While it is deployed, missing copies are normal.
-func troublesOf(a *appRow) (out []trouble) {
-	link := Path + "apps/" + string(a.Name)
-	switch a.Status {
-	case "updating":
-		return nil
-	case "failed":
-		return []trouble{{Tone: "bad", What: "The first deployment of " + string(a.Name) + " has failed",
-			Next: "See what went wrong", Link: link + "/deployments/" + string(a.Deployment)}}
-	}
-	for i := range a.Services {
-		s := &a.Services[i]
-		if s.Ready >= s.Count {
-			continue
-		}
-		t := trouble{Tone: "warn", What: fmt.Sprintf("%s of %s: %d of %d copies ready", s.Name, a.Name, s.Ready, s.Count),
-			Why: s.Waiting}
-		if s.Ready == 0 {
-			t.Tone = "bad"
-		}
-		t.Next, t.Link = "See why", link+"/why?of="+string(s.Name)
-		out = append(out, t)
-	}
-	return out
 }
 
 // nodes returns the names of the nodes, and since when some of them do not answer, by name.

@@ -33,6 +33,9 @@ type fakeRack struct {
 	calls []string // what was changed, and by which secret
 
 	viewer bool // the pass is that of a viewer
+	older  bool // the leader has no list of troubles
+
+	troubles []api.Trouble // nil for some of each sort
 
 	shells, entered, sent atomic.Int64 // opened shells, those that are open, and the output of floods in bytes
 	size                  atomic.Value // of the last terminal
@@ -248,6 +251,9 @@ func (f *fakeRack) GetRelease(_ context.Context, r *pb.ObjectRequest) (*pb.Docum
 }
 
 func (f *fakeRack) GetBuild(_ context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	if r.GetId() == "B15" {
+		return pb.Doc(f.failedBuild()), nil
+	}
 	return pb.Doc(api.BuildInfo{ID: api.BuildID(r.GetId()), GitSHA: "8c1f0a" + r.GetId() + "d3e5b7a9c2",
 		Description: "Show the price with tax"}), nil
 }

@@ -1,0 +1,105 @@
+package console
+
+import (
+	"net/url"
+
+	"slipway/api"
+)
+
+// troublesShown limits the troubles on one page.
+const troublesShown = 40
+
+// wrong is what is wrong with the rack or with an app.
+type wrong struct {
+	All []api.Trouble
+	// Unknown says why there is no list: the leader has an older version.
+	Unknown string
+	App     api.AppName   // of the page; "" for the rack
+	Only    []api.AppName // the apps of the caller's token; empty for all
+}
+
+// wrong returns the troubles of an app; "" returns all that the caller may see.
+func (l *call) wrong(app api.AppName) (*wrong, error) {
+	all, err := l.rack.Troubles(l, app)
+	w := &wrong{All: all, App: app, Only: l.who.Apps}
+	if api.CodeOf(err) == api.CodeInvalid {
+		w.Unknown, err = err.Error(), nil
+	}
+	return w, err
+}
+
+// troubleRow is a trouble as a page shows it.
+type troubleRow struct {
+	api.Trouble
+	Because string // the summary of its cause
+}
+
+// Shown returns the first troubles.
+func (w *wrong) Shown() (rows []troubleRow) {
+	summaries := map[string]string{}
+	for i := range w.All {
+		summaries[w.All[i].Key] = w.All[i].Summary
+	}
+	for _, t := range w.All[:len(w.All)-w.More()] {
+		rows = append(rows, troubleRow{t, summaries[t.Cause]})
+	}
+	return rows
+}
+
+// More returns how many troubles are not shown.
+func (w *wrong) More() int { return max(0, len(w.All)-troublesShown) }
+
+// Link returns the page that says more about a trouble; "" if there is none.
+func (t troubleRow) Link() string {
+	app := Path + "apps/" + string(t.App)
+	switch t.Kind {
+	case api.TroubleService:
+		return app + "/why?of=" + url.QueryEscape(t.Object)
+	case api.TroubleDatabase:
+		return app + "/why?of=" + url.QueryEscape(string(api.ResourceName(t.Object).Service()))
+	case api.TroubleBuild:
+		return app + "/builds"
+	case api.TroubleDeployment:
+		return app + "/deployments"
+	}
+	return ""
+}
+
+// appState is an app with the word that stands for it.
+type appState struct {
+	api.AppInfo
+	State string
+	Ails  bool // it has a trouble
+}
+
+// states gives each app its word. "running" is only for an app without any trouble.
+func (w *wrong) states(apps ...api.AppInfo) []appState {
+	first := map[api.AppName]*api.Trouble{} // the most urgent, and of those one about copies
+	for i := range w.All {
+		t := &w.All[i]
+		if known := first[t.App]; known == nil || t.Urgent == known.Urgent && ofCopies(t) && !ofCopies(known) {
+			first[t.App] = t
+		}
+	}
+	out := make([]appState, len(apps))
+	for i, a := range apps {
+		t := first[a.Name]
+		out[i] = appState{a, a.Status, t != nil}
+		switch {
+		case !a.Down.IsZero():
+			out[i].State = api.TroubleDown
+		case t == nil:
+		case ofCopies(t):
+			out[i].State = t.State
+		case a.Status == "running":
+			out[i].State = "in trouble"
+		case a.Status == "created" && t.Kind == api.TroubleBuild:
+			out[i].State = t.State
+		}
+	}
+	return out
+}
+
+func ofCopies(t *api.Trouble) bool {
+	return t.Kind == api.TroubleService || t.Kind == api.TroubleDatabase
+}
