@@ -124,12 +124,16 @@ func certificateStatus(c *api.Certificate, now time.Time) string {
 		return "expired; import the new one"
 	case c.Problem != "" && valid:
 		return "valid, but not renewed: " + problem
+	case c.Problem != "" && !c.Until.IsZero():
+		return "expired, and not renewed: " + problem
 	case c.Problem != "":
 		return problem
+	case !valid && !c.Until.IsZero():
+		return "expired; the rack requests it now"
 	case !valid || !now.Before(c.Renew):
 		return "the rack requests it now"
 	}
-	return "valid, renewed on " + c.Renew.UTC().Format(time.DateOnly)
+	return "valid, renews on " + c.Renew.UTC().Format(time.DateOnly)
 }
 
 func (s CLI) importCertificateCommand() *cobra.Command {
