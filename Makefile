@@ -59,7 +59,11 @@ deb:
 	@scripts/deb.sh '$(VERSION)' '$(OUT)' '$(OUT)'
 
 ## install: what a node and the tests need, on Debian and Ubuntu; elsewhere the list of what is missing
-install: node browser
+install: node browser bin/tools/promtool
+
+# It runs the tests of the alerts.
+bin/tools/promtool:
+	scripts/promtool.sh $(@D)
 
 ## node: what a node needs
 node:

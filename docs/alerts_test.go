@@ -215,12 +215,11 @@ type panel struct {
 
 // TestAlertsFire runs the tests of the alerts, which use made-up series.
 func TestAlertsFire(t *testing.T) {
-	promtool, err := exec.LookPath("promtool")
-	if errors.Is(err, exec.ErrNotFound) {
-		t.Skip("promtool is not installed (Debian: prometheus)")
-	}
-	if err != nil {
-		t.Fatal(err)
+	const promtool = "../bin/tools/promtool"
+	if _, err := os.Stat(promtool); errors.Is(err, os.ErrNotExist) && testing.Short() {
+		t.Skip("promtool is missing; run: make install")
+	} else if err != nil {
+		t.Fatalf("%v; run: make install", err)
 	}
 	if out, err := exec.CommandContext(t.Context(), promtool, "check", "rules", alertsFile).CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)

@@ -31,6 +31,7 @@ import (
 	"slipway/server/bucket"
 	"slipway/server/control"
 	"slipway/server/control/core"
+	"slipway/server/counts"
 	"slipway/server/dispatch"
 	"slipway/server/forward"
 	"slipway/server/gossip"
@@ -173,6 +174,9 @@ func (s *Server) open(ctx context.Context) (err error) {
 		return err
 	}
 	if err := s.metrics.register(s.cfg.Metrics, s.store); err != nil {
+		return fmt.Errorf("register metrics: %w", err)
+	}
+	if err := s.cfg.Metrics.Register(counts.Troubles{Store: s.store, Find: s.control.Machines.Troubles}); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 	s.serveGRPC()

@@ -116,6 +116,22 @@ groups:
         annotations:
           summary: "The last proved backup of {{ $labels.resource }} of {{ $labels.app }} is {{ $value | humanizeDuration }} old."
           runbook: "`slipway resources backups -a APP` shows what happened to the last ones. `slipway resources backup RESOURCE -a APP` makes one now."
+      - alert: SlipwayTrouble
+        # Machines have alerts of their own, which also work without a leader. An upgrade may wait for days on purpose.
+        expr: max by (kind, app, object) (max_over_time(slipway_trouble{kind!~"node|server|upgrade"}[1m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.object }}{{ if $labels.app }} of app {{ $labels.app }}{{ end }} has a trouble."
+          runbook: "`slipway status` has the evidence and the next commands."
+      - alert: SlipwayCertificateExpires
+        # SlipwayTrouble comes first, when a renewal is late. This one is the last call.
+        expr: max by (app, host) (slipway_certificate_expiry_timestamp_seconds) - time() < 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The certificate of {{ $labels.host }} expires within a day, or has expired.
+          runbook: "`slipway certs` says what is in the way. When that is repaired, `slipway certs renew HOST` requests a new one at once. An imported one is replaced with `slipway certs import FILE`."
       - alert: SlipwayProcessesStuck
         expr: min_over_time(max by (state) (slipway_processes{state=~"assigned|pulling|starting|stopping"})[30m:1m]) > 0
         labels: {severity: info}

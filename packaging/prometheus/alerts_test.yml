@@ -23,14 +23,14 @@ tests:
           - exp_labels: {job: slipway-server, instance: c, severity: warning}
             exp_annotations:
               summary: Server c does not answer.
-              runbook: The rack goes on while more than half of its servers do. On the machine, `systemctl status slipway-server` and `journalctl -u slipway-server -n 50` say why; a machine that is gone is taken out with `slipway rack servers remove ID` and another joins.
+              runbook: The rack works while more than half of its servers do. On the machine, run `systemctl status slipway-server` and `journalctl -u slipway-server -n 50` to see why. If the machine is gone for good, remove it with `slipway rack servers remove ID` and join another.
       - eval_time: 15m
         alertname: SlipwayServerBehind
         exp_alerts:
           - exp_labels: {job: slipway-server, instance: b, severity: warning}
             exp_annotations:
               summary: Server b is 2700 entries behind.
-              runbook: It would be of no help if another failed. Compare its disk and network with the others' by `slipwayd check --role server --peer HOST:7422`; restarted, it asks for a snapshot.
+              runbook: "It cannot replace another server that fails. Compare its disk and network with those of the others: `slipwayd check --role server --peer HOST:7422`. If you restart it, it asks for a snapshot."
   - name: two of three servers are gone
     interval: 30s
     input_series:
@@ -140,3 +140,26 @@ tests:
       - expr: group by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 9m
         exp_samples: [{labels: '{alertname="SlipwayTwoLeaders"}', value: 1}]
+  - name: a service that flaps, a short trouble, and a certificate that is not renewed
+    interval: 30s
+    input_series:
+      - {series: 'slipway_trouble{instance="a",kind="service",app="shop",object="web",state="down"}', values: '1x5 stale'}
+      - {series: 'slipway_trouble{instance="b",kind="service",app="shop",object="web",state="crashing"}', values: '_x7 1x20 stale'}
+      - {series: 'slipway_trouble{instance="a",kind="database",app="shop",object="db",state="down"}', values: '1x3 stale'}
+      - {series: 'slipway_trouble{instance="a",kind="node",object="n1",state="away"}', values: '1x60'}
+      - {series: 'slipway_certificate_expiry_timestamp_seconds{app="shop",host="shop.example.com"}', values: '87000x60'}
+      - {series: 'slipway_certificate_expiry_timestamp_seconds{app="blog",host="blog.example.com"}', values: '5000000x60'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: SlipwayTrouble
+        exp_alerts:
+          - exp_labels: {kind: service, app: shop, object: web, severity: warning}
+            exp_annotations:
+              summary: The service web of app shop has a trouble.
+              runbook: "`slipway status` has the evidence and the next commands."
+      - {eval_time: 20m, alertname: SlipwayTrouble}
+      - {eval_time: 9m, alertname: SlipwayCertificateExpires}
+    promql_expr_test:
+      - expr: group by (host) (ALERTS{alertstate="firing",alertname="SlipwayCertificateExpires"})
+        eval_time: 20m
+        exp_samples: [{labels: '{host="shop.example.com"}', value: 1}]
