@@ -122,7 +122,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.kind }} {{ $labels.object }}{{ if $labels.app }} of app {{ $labels.app }}{{ end }} has a trouble."
+          summary: 'The {{ $labels.kind }} {{ $labels.object }} of {{ or $labels.app "the rack" }} has a trouble.'
           runbook: "`slipway status` has the evidence and the next commands."
       - alert: SlipwayCertificateExpires
         # SlipwayTrouble comes first, when a renewal is late. This one is the last call.

@@ -155,7 +155,7 @@ tests:
         exp_alerts:
           - exp_labels: {kind: service, app: shop, object: web, severity: warning}
             exp_annotations:
-              summary: The service web of app shop has a trouble.
+              summary: The service web of shop has a trouble.
               runbook: "`slipway status` has the evidence and the next commands."
       - {eval_time: 20m, alertname: SlipwayTrouble}
       - {eval_time: 9m, alertname: SlipwayCertificateExpires}

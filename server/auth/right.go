@@ -84,7 +84,6 @@ func rules() map[string]rule {
 		control + "CheckDomains":       {right: RightRead, allApps: true},
 		control + "MoveDomain":         deploy,
 		control + "ListBalancers":      {right: RightRead, allApps: true},
-		control + "ListTroubles":       {right: RightRead, allApps: true},
 		control + "QueryMetrics":       {right: RightRead, allApps: true},
 
 		control + "HasSource":    deploy,
@@ -163,6 +162,8 @@ func runRules() map[string]rule {
 		control + "Scale":          deploy,
 		control + "UseCertificate": deploy,
 		control + "Restart":        deploy,
+
+		control + "ListTroubles": {right: RightRead, allApps: true},
 
 		control + "ListTimers": read,
 		control + "SetTimer":   deploy,

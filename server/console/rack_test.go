@@ -32,9 +32,8 @@ type fakeRack struct {
 	now   time.Time
 	calls []string // what was changed, and by which secret
 
-	viewer bool // the pass is that of a viewer
-	older  bool // the leader has no list of troubles
-
+	viewer   bool          // the pass is that of a viewer
+	older    bool          // the leader has no list of troubles
 	troubles []api.Trouble // nil for some of each sort
 
 	shells, entered, sent atomic.Int64 // opened shells, those that are open, and the output of floods in bytes

@@ -68,7 +68,7 @@ func (s CLI) printWhy(w api.Why) error {
 	if len(w.Troubles) == 0 {
 		return nil
 	}
-	return s.Println("\nWrong now:\n" + s.TroublesText(w.Troubles))
+	return s.Println("\nTroubles:\n" + s.TroublesText(w.Troubles))
 }
 
 // receipt formats the receipt of a deployment.
