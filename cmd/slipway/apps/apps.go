@@ -126,10 +126,15 @@ func (s CLI) listApps(ctx context.Context) error {
 
 // statusText returns the status of an app, with its troubles. Older racks only say which services are down.
 func statusText(a *api.AppInfo) string {
-	text := a.Status
-	if !a.Troubles.IsZero() {
-		return text + ", " + strings.Join(a.Troubles.All(), ", ")
+	if a.Troubles.IsZero() {
+		return downText(a)
 	}
+	return a.Status + ", " + strings.Join(a.Troubles.All(), ", ")
+}
+
+// downText returns the status of an app, with the services that are down.
+func downText(a *api.AppInfo) string {
+	text := a.Status
 	for _, service := range a.Down.All() {
 		text += ", " + service + " is down"
 	}
@@ -162,7 +167,8 @@ func (s CLI) appInfo(ctx context.Context, rack *client.Client, app api.AppName) 
 		if info.Locked {
 			locked = "true"
 		}
-		return s.PrintFields("Name", string(info.Name), "Status", statusText(&info), "Locked", locked,
+		return s.PrintFields("Name", string(info.Name), "Status", downText(&info),
+			"Troubles", strings.Join(info.Troubles.All(), ", "), "Locked", locked,
 			"Release", string(info.Release),
 			"Deployment", string(info.Deployment), "Created", s.Ago(info.Created),
 			"Copy of", string(info.Origin), "Exists", s.Until(info.Expires), "Paused", s.pausesText(info.Pauses),

@@ -28,12 +28,13 @@ func (s CLI) rackCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			status := info.Status
+			troubles := ""
 			if info.Troubles > 0 {
-				status += ", " + shell.Count(info.Troubles, "trouble") + "; see: slipway status"
+				troubles = fmt.Sprintf("%d; see: slipway status", info.Troubles)
 			}
 			return s.Print(info, func() error {
-				return s.PrintFields("Name", info.Name, "Domain", info.Domain, "Status", status, "Version", info.Version,
+				return s.PrintFields("Name", info.Name, "Domain", info.Domain, "Status", info.Status,
+					"Troubles", troubles, "Version", info.Version,
 					"Servers", fmt.Sprint(info.Servers), "Nodes", fmt.Sprint(info.Nodes), "Apps", fmt.Sprint(info.Apps),
 					"Processes", fmt.Sprint(info.Processes),
 					"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, info.Capacity.CPU),
