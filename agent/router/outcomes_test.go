@@ -3,6 +3,7 @@ package router
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -175,5 +176,25 @@ func TestRefusedRequestsAreNoLoad(t *testing.T) {
 		if s := g.router.Status().Services[0]; s.Requests != c.admitted || s.Open != 0 {
 			t.Errorf("with the status %d, the load is %+v", status, s)
 		}
+	}
+}
+
+// TestCountingAllocatesNothing: neither with a canary, nor for a gRPC call.
+func TestCountingAllocatesNothing(t *testing.T) { // not parallel, or it would count what other tests allocate
+	rt := allNew("127.0.0.1:1")
+	g := newRig(t)
+	g.apply(rt)
+	f := &proxyRequest{router: g.router, route: g.router.table.Load().Find("app.test"), admitted: true, r: &http.Request{}}
+	f.counter = f.route.Split.Counter(rt.Targets[0].Process)
+	call := &grpcCall{proxyRequest: f, response: &http.Response{
+		Header: http.Header{"Content-Type": {"application/grpc"}}, Trailer: http.Header{"Grpc-Status": {"13"}},
+	}}
+	if n := testing.AllocsPerRun(1000, func() {
+		f.status = http.StatusOK
+		f.counter.Begin()
+		call.ended(io.EOF)
+		g.router.record(f, time.Now())
+	}); n != 0 || f.status != http.StatusInternalServerError {
+		t.Errorf("%g allocations, status %d", n, f.status)
 	}
 }
