@@ -61,6 +61,7 @@ func TestOpenSearch(t *testing.T) {
 // askOpenSearch makes a request for each line, in which X stands for the index, and returns the last answer.
 func askOpenSearch(t *testing.T, index, requests string) string {
 	t.Helper()
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	var answer []byte
 	for line := range strings.SplitSeq(strings.ReplaceAll(requests, "X", index), "\n") {
 		words := strings.SplitN(line+" ", " ", 3)
@@ -69,7 +70,7 @@ func askOpenSearch(t *testing.T, index, requests string) string {
 			t.Fatal(err)
 		}
 		r.Header.Set("Content-Type", "application/json")
-		res, err := http.DefaultClient.Do(r)
+		res, err := client.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}
