@@ -7,7 +7,7 @@ import (
 	"slipway/raftstore/state/view"
 )
 
-// EventsKept is how many events of users are kept, and as many others.
+// EventsKept is how many events of one type are kept for an app, or for a user in an app.
 const EventsKept = view.EventsKept
 
 // Of an entry that ends a thousand processes, only the first few events are kept.

@@ -117,12 +117,6 @@ func (t *Table[V]) Delete(change uint64, key string) {
 	t.tree.records.Delete(key)
 }
 
-// DeleteFirst removes the lowest key for a change.
-func (t *Table[V]) DeleteFirst(change uint64) {
-	t.tree = t.tree.own(change)
-	t.tree.records.PopMin()
-}
-
 // Joined iterates over an index and yields the records that its values refer to.
 func Joined[V any](index Table[string], prefix string, t Table[V]) iter.Seq[V] {
 	return func(yield func(V) bool) {

@@ -3,29 +3,26 @@ package view
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"slipway/api"
-	"slipway/raftstore/table"
 )
 
-// EventsKept is how many events of users are kept, and as many others. Because of this limit, a rack of a million
-// processes needs as little space as one of ten.
-const EventsKept = 1000
-
-// KeepEvent stores an event. The oldest of its kind is removed if there are too many.
+// KeepEvent stores an event. retention.go says which others it displaces.
 func (c *Change) KeepEvent(byUser bool, e api.Event) {
-	t := &c.history
-	if byUser {
-		t = &c.audit
+	kind := c.eventsOf(byUser)
+	if c.format >= FormatApart {
+		kind.makeRoom(&e)
+	} else if kind.all.Len() >= EventsKept {
+		oldest, _ := kind.all.First()
+		kind.remove(oldest)
 	}
 	e.Message = Cut(e.Message)
 	c.lastEvent++
-	put(c, t, eventKey(c.lastEvent), &e)
-	if t.Len() > EventsKept {
-		t.DeleteFirst(c.tx)
-	}
+	kind.add(eventKey(c.lastEvent), &e)
 }
 
 // eventKey sorts events by number.
@@ -35,39 +32,49 @@ func eventKey(number uint64) string {
 	return hex.EncodeToString(b[:])
 }
 
-// EventsDeletedAfter reports whether events after an index may be deleted already: if the limit of a kind is reached
-// and all its remaining events are later.
+// EventsDeletedAfter reports whether events after an index may be deleted already: if the number before that of a
+// later event is missing.
 func (v *View) EventsDeletedAfter(after uint64) bool {
-	for _, t := range []table.Table[*api.Event]{v.audit, v.history} {
-		oldest, any := t.First()
-		if !any || t.Len() < EventsKept {
-			continue
-		}
-		if e, ok := t.Get(oldest); ok && e.Index > after+1 {
+	var last uint64
+	for key, e := range v.numberedEvents() {
+		number, _ := strconv.ParseUint(key, 16, 64) // eventKey has written it
+		if number != last+1 && e.Index > after {
 			return true
 		}
+		last = number
 	}
 	return false
 }
 
-// Events returns the events that are kept, oldest first: the last EventsKept that users caused, and as many others.
+// Events returns the events that are kept, oldest first.
 func (v *View) Events() []*api.Event {
-	type numbered struct {
-		key   string
-		event *api.Event
-	}
-	all := make([]numbered, 0, v.audit.Len()+v.history.Len())
-	for _, t := range []table.Table[*api.Event]{v.audit, v.history} {
-		for key, e := range t.All("") {
-			all = append(all, numbered{key, e})
-		}
-	}
-	slices.SortFunc(all, func(a, b numbered) int { return strings.Compare(a.key, b.key) })
-	out := make([]*api.Event, len(all))
-	for i := range all {
-		out[i] = all[i].event
+	out := make([]*api.Event, 0, v.audit.Len()+v.history.Len())
+	for _, e := range v.numberedEvents() {
+		out = append(out, e)
 	}
 	return out
+}
+
+// numberedEvents iterates over the events of both kinds with their keys, oldest first.
+func (v *View) numberedEvents() iter.Seq2[string, *api.Event] {
+	return func(yield func(string, *api.Event) bool) {
+		keys, events := v.audit.Keys(), slices.Collect(v.audit.Values(""))
+		for key, e := range v.history.All("") {
+			for ; len(keys) > 0 && keys[0] < key; keys, events = keys[1:], events[1:] {
+				if !yield(keys[0], events[0]) {
+					return
+				}
+			}
+			if !yield(key, e) {
+				return
+			}
+		}
+		for i, key := range keys {
+			if !yield(key, events[i]) {
+				return
+			}
+		}
+	}
 }
 
 // MessageMax is how many bytes of a message are kept.

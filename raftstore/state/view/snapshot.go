@@ -90,8 +90,8 @@ func (c *Change) stored() []stored {
 		plain(c, "backup_store", &c.backupStore),
 		plain(c, "leftover", &c.leftovers),
 		indexed("volume", c.volumes, c.SaveVolume),
-		events(c, "audit", &c.audit),
-		events(c, "history", &c.history),
+		events("audit", c.eventsOf(true)),
+		events("history", c.eventsOf(false)),
 	}
 }
 
@@ -108,18 +108,15 @@ func indexed[V any](name string, t table.Table[*V], enter func(V)) stored {
 }
 
 // events is a table whose keys are the numbers of events.
-func events(c *Change, name string, t *table.Table[*api.Event]) stored {
-	s := plain(c, name, t)
-	enter := s.restore
-	s.restore = func(rec snapshotRecord) error {
+func events(name string, kind eventKind) stored {
+	return stored{name, encodeTable(name, *kind.all), func(rec snapshotRecord) error {
 		number, err := strconv.ParseUint(rec.Key, 16, 64)
 		if err != nil {
 			return err
 		}
-		c.lastEvent = max(c.lastEvent, number)
-		return enter(rec)
-	}
-	return s
+		kind.c.lastEvent = max(kind.c.lastEvent, number)
+		return restore(rec, func(e api.Event) { kind.add(rec.Key, &e) })
+	}}
 }
 
 func encodeTable[V any](name string, t table.Table[V]) func(*json.Encoder) error {

@@ -87,6 +87,8 @@ type View struct {
 	timersDue     table.Table[string]          // not suspended, by due time
 	backupsOpen   table.Table[string]          // being made or tried again
 	restoresOpen  table.Table[string]          // volumes
+	auditIndex    eventIndex
+	historyIndex  eventIndex
 	// subnetsFrom is where the search for a free subnet starts: all before it are taken.
 	subnetsFrom netip.Prefix
 }
@@ -118,6 +120,9 @@ const (
 	// FormatUndelete is the first format in which a deleted app can be restored. Before it, nodes remove the volumes of an
 	// app with its processes.
 	FormatUndelete = 3
+	// FormatApart is the first format in which tokens follow apps instead of names, events are kept for each app, and
+	// the addresses of a node are counted.
+	FormatApart = 12
 )
 
 // New returns the view of an empty state.
