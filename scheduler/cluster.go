@@ -44,7 +44,8 @@ type nodeRow struct {
 	class       int32
 	tie         uint32
 	status      status
-	diskFull    bool // or nearly
+	diskFull    bool  // or nearly
+	addresses   int16 // that are free
 }
 
 // status says whether a node accepts processes.
@@ -121,6 +122,7 @@ func (c *Cluster) load(s State, n *api.Node) {
 	}
 	used := s.Used(n.ID)
 	c.table[i].free, c.held[i] = c.table[i].avail.Sub(used.Amount), used.Grant
+	c.table[i].addresses = freeAddresses(n, used)
 	c.changed(i)
 }
 
@@ -192,8 +194,9 @@ func (c *Cluster) inOrder() []int32 {
 }
 
 // take reserves resources on a node for the rest of the plan.
-func (c *Cluster) take(i int32, ask api.Amount, g *api.Grant) {
-	c.table[i].free = c.table[i].free.Sub(ask)
+func (c *Cluster) take(i int32, sh *shape, g *api.Grant) {
+	c.table[i].free = c.table[i].free.Sub(sh.ask)
+	c.table[i].addresses -= int16(sh.addresses)
 	if g != nil {
 		u := api.Usage{Grant: c.held[i]}
 		c.held[i] = u.Add(api.Amount{}, g).Grant

@@ -24,6 +24,7 @@ const (
 	failedConstraint                        // "node.arch = arm64 does not hold on 3 nodes"
 	notEnough                               // "not enough memory on 3 nodes (needs …, largest free …)"
 	portTaken                               // "host port 80/tcp is taken on 3 nodes"
+	addressesTaken                          // "no address is free on 3 nodes (…)"
 	noDevice                                // "3 nodes have no nvidia gpu"
 	devicesTaken                            // "3 nodes have no 2 nvidia gpu free"
 	hasCopy                                 // "3 nodes have a copy already (distinct_hosts)"
@@ -217,6 +218,8 @@ func (r *reasons) phrase(why refusal, n int) string {
 		return fmt.Sprintf("its image is for %s, and %s %s not", why.what, nodes, verb)
 	case failedConstraint:
 		return fmt.Sprintf("%s does not hold on %s", why.what, nodes)
+	case addressesTaken:
+		return fmt.Sprintf("no address is free on %s (%s)", nodes, addressAdvice)
 	case portTaken:
 		return fmt.Sprintf("%s is taken on %s", why.what, nodes)
 	case noDevice, devicesTaken, hasCopy, propertyFull:

@@ -92,6 +92,9 @@ func (sh *shape) check(c *Cluster, i int32, k classResult) int32 {
 	if what := short(m.free, sh.ask); what != "" {
 		return sh.cause(refusal{notEnough, what})
 	}
+	if sh.lacksAddress(c, i) {
+		return sh.cause(noAddress)
+	}
 	if len(sh.spec.Devices)+len(sh.spec.HostPorts) > 0 {
 		if r := sh.checkGrant(c, i); r != (refusal{}) {
 			return sh.cause(r)

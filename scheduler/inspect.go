@@ -242,6 +242,10 @@ func (s *search) shortcomings(i int32) []api.Shortcoming {
 		lack("cpu", int64(ask.CPU), int64(free.CPU), func(n int64) string { return api.MilliCPU(n).String() })...)
 	out = append(out,
 		lack("disk", int64(ask.Disk), int64(free.Disk), func(n int64) string { return api.Bytes(n).String() })...)
+	if s.sh.lacksAddress(s.c, i) {
+		out = append(out, api.Shortcoming{Name: noAddress.name(), Needs: 1,
+			Text: fmt.Sprintf("its processes have all %d addresses; %s", n.Addresses(), addressAdvice)})
+	}
 	if r := s.sh.checkGrant(s.c, i); r != (refusal{}) {
 		add(r)
 	}
@@ -297,6 +301,8 @@ func (r refusal) text(ask api.Amount) string {
 		return r.what + " does not hold"
 	case notEnough:
 		return fmt.Sprintf("not enough %s, a copy needs %s", r.what, part(ask, r.what))
+	case addressesTaken:
+		return "no address is free; " + addressAdvice
 	case portTaken:
 		return r.what + " is taken"
 	case noDevice:

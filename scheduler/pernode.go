@@ -49,7 +49,7 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		}
 		g, _ := c.grant(spec, i, api.Usage{Grant: c.held[i]}, slot)
 		cp := r.copy(slot, n.ID, h, g)
-		c.take(i, q.ask, g)
+		c.take(i, sh, g)
 		kept = append(kept, &api.Process{ID: cp.ID, Slot: slot, Node: n.ID})
 		r.place(d.svc.Key, w.Release, q.ask, cp, 0)
 	}

@@ -95,7 +95,7 @@ func (r *run) awaitRoom(nodes *search, missing int, waiting *reasons) int {
 // promise reserves room on a node for one copy that waits for it.
 func (r *run) promise(nodes *search, i int32, waiting *reasons) {
 	r.promised[i] = true
-	r.cluster.take(i, nodes.q.ask, nil) // or services with a lower priority would take the free part
+	r.cluster.take(i, nodes.sh, nil) // or services with a lower priority would take the free part
 	nodes.dirty = append(nodes.dirty, i)
 	nodes.addCopies(i, 1)
 	waiting.hold(1, "room is being made on node %s", nodes.c.ids[i])
@@ -114,7 +114,9 @@ func (s *search) fullNodes() []int32 {
 }
 
 // scarce reports whether a node refuses because others use its resources.
-func (k refusalKind) scarce() bool { return k == notEnough || k == portTaken || k == devicesTaken }
+func (k refusalKind) scarce() bool {
+	return k == notEnough || k == portTaken || k == devicesTaken || k == addressesTaken
+}
 
 // ending returns the processes of a node that are about to end, including those that this plan evicts.
 func (r *run) ending(i int32) []*api.Process {
@@ -136,11 +138,12 @@ func (r *run) ending(i int32) []*api.Process {
 func (r *run) fitsWithout(nodes *search, i int32, gone []*api.Process) bool {
 	c := r.cluster
 	free, held := c.table[i].free, api.Usage{Grant: c.held[i]}
+	addresses := int(c.table[i].addresses)
 	for _, p := range gone {
-		free = free.Add(p.Ask)
+		free, addresses = free.Add(p.Ask), addresses+p.Kind.Addresses()
 		held = held.Sub(api.Amount{}, p.Grant)
 	}
-	if !nodes.q.ask.Fits(free) || nodes.serviceRefusal(i) != (refusal{}) {
+	if !nodes.q.ask.Fits(free) || addresses < nodes.sh.addresses || nodes.serviceRefusal(i) != (refusal{}) {
 		return false
 	}
 	if spec := nodes.q.spec; len(spec.Devices)+len(spec.HostPorts) > 0 {

@@ -243,7 +243,7 @@ func (r *run) pending(p *api.Process) {
 		}
 	}
 	separate(r.state, p, q)
-	nodes := newSearch(r.cluster, r.cluster.shapeOf(r.state, q.spec, q.ask), q)
+	nodes := newSearch(r.cluster, r.cluster.shapeOfKind(r.state, q.spec, q.ask, p.Kind), q)
 	defer nodes.done()
 	i, grant, ok := nodes.next(0)
 	if !ok {

@@ -306,7 +306,7 @@ func (s *search) next(salt int) (int32, *api.Grant, bool) {
 // place places one copy on a node.
 func (s *search) place(i int32, salt int) *api.Grant {
 	g, _ := s.c.grant(s.sh.spec, i, api.Usage{Grant: s.c.held[i]}, salt)
-	s.c.take(i, s.sh.ask, g)
+	s.c.take(i, s.sh, g)
 	s.c.marks[i].own++
 	s.dirty = append(s.dirty, i)
 	s.addCopies(i, 1)

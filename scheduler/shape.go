@@ -18,6 +18,8 @@ type shape struct {
 	strategy api.Strategy
 	keyed    []string // attributes that define the buckets: of spreads, then of distinct_property
 	named    bool     // depends on names or IDs, which differ within a class
+	// addresses is how many addresses of its node a process takes.
+	addresses int
 
 	classResults []classResult // by class
 	causes       []refusal
@@ -65,20 +67,26 @@ type entry struct {
 	node int32
 }
 
-// shapeOf returns the up-to-date shape of a request.
+// shapeOf returns the up-to-date shape of a request for copies of a service.
 func (c *Cluster) shapeOf(s State, spec *api.ServiceSpec, ask api.Amount) *shape {
+	return c.shapeOfKind(s, spec, ask, api.KindService)
+}
+
+// shapeOfKind is shapeOf for any kind of process.
+func (c *Cluster) shapeOfKind(s State, spec *api.ServiceSpec, ask api.Amount, kind api.Kind) *shape {
 	strategy := api.BinPack
 	if p, ok := s.Pool(spec.PoolName()); ok {
 		strategy = p.Strategy
 	}
 	var room [256]byte
-	key := shapeKey(room[:0], spec, ask, strategy)
+	key := append(shapeKey(room[:0], spec, ask, strategy), byte(kind.Addresses()))
 	sh := c.shapes[string(key)]
 	if sh == nil {
 		if len(c.shapes) >= shapesMax {
 			c.forget()
 		}
 		sh = newShape(spec, ask, strategy)
+		sh.addresses = kind.Addresses()
 		c.shapes[string(key)] = sh
 		sh.build(c)
 	}

@@ -265,6 +265,6 @@ func next(subnet netip.Prefix, last netip.Addr, used map[netip.Addr]bool) (netip
 		}
 		a = a.Next()
 	}
-	return netip.Addr{}, api.Errorf(api.CodeExhausted, "every address of %s is in use; give the node a larger --subnet",
-		subnet)
+	return netip.Addr{}, api.Errorf(api.CodeExhausted,
+		"every address of %s, the subnet of this node, is in use; add a node, or run fewer and larger copies", subnet)
 }

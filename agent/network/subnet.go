@@ -124,7 +124,8 @@ func (n *Network) chooseSubnet() error {
 			return nil
 		}
 	}
-	return api.Errorf(api.CodeExhausted, "no free subnet below 10.88.0.0/13; choose one with --subnet")
+	return api.Errorf(api.CodeExhausted,
+		"the routes of this machine leave no /20 of 10.88.0.0/13 for processes; see which take it: ip -4 route")
 }
 
 // checkSubnetFree rejects a subnet that something else on the machine uses, such as another rack. A route to a wider

@@ -281,7 +281,7 @@ func (c *change) placeCopy(g *placing, cp *api.Copy) string {
 	if _, exists := c.Process(cp.ID); exists {
 		return "exists already"
 	}
-	n, reason := c.takes(cp.Node, g.Ask, cp.Grant)
+	n, reason := c.takes(cp.Node, api.KindService, g.Ask, cp.Grant)
 	if reason != "" {
 		return reason
 	}
@@ -313,7 +313,7 @@ func (c *change) assign(a *api.Assign) string {
 
 // placeProcess puts a process on a node that has room for it, or else returns the reason.
 func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) string {
-	n, reason := c.takes(node, p.Ask, grant)
+	n, reason := c.takes(node, p.Kind, p.Ask, grant)
 	if reason != "" {
 		return reason
 	}
@@ -328,7 +328,7 @@ func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) 
 }
 
 // takes returns the node if it has room for a process, or else the reason.
-func (c *change) takes(node api.NodeID, ask api.Amount, grant *api.Grant) (*api.Node, string) {
+func (c *change) takes(node api.NodeID, kind api.Kind, ask api.Amount, grant *api.Grant) (*api.Node, string) {
 	n, ok := c.Node(node)
 	if !ok {
 		return nil, fmt.Sprintf("node %q is gone", node)
@@ -341,6 +341,8 @@ func (c *change) takes(node api.NodeID, ask api.Amount, grant *api.Grant) (*api.
 		return nil, fmt.Sprintf("node %q has another pool, labels or attributes since", node)
 	case !ask.Fits(n.Available().Sub(used.Amount)):
 		return nil, fmt.Sprintf("node %q has no room any more", node)
+	case c.Format() >= view.FormatApart && kind.Addresses() > 0 && used.Addresses >= n.Addresses():
+		return nil, fmt.Sprintf("node %q has no free address any more", node)
 	case collision != "":
 		return nil, fmt.Sprintf("%s of node %q is taken", collision, node)
 	}

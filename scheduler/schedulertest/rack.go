@@ -37,7 +37,7 @@ func (r *Rack) Nodes() iter.Seq[*api.Node] { return slices.Values(r.All) }
 func (r *Rack) Used(node api.NodeID) (used api.Usage) {
 	for _, p := range r.Processes {
 		if p.Live() && p.Node == node {
-			used = used.Add(p.Ask, p.Grant)
+			used = used.With(p)
 		}
 	}
 	return used

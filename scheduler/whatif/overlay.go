@@ -142,7 +142,7 @@ func (o *overlay) end(p *api.Process, state api.State, desired api.Desired, reas
 	gone.Observed.State, gone.Desired, gone.Reason = state, desired, reason
 	o.changed[p.ID] = &gone
 	if p.Live() && p.Node != "" {
-		o.usage[p.Node] = o.Used(p.Node).Sub(p.Ask, p.Grant)
+		o.usage[p.Node] = o.Used(p.Node).Without(p)
 	}
 }
 
@@ -156,7 +156,7 @@ func (o *overlay) place(g *api.Group, c *api.Copy) {
 	o.born[g.Key] = append(o.born[g.Key], p)
 	o.bornOn[c.Node] = append(o.bornOn[c.Node], p)
 	o.bornID[c.ID] = p
-	o.usage[c.Node] = o.Used(c.Node).Add(g.Ask, c.Grant)
+	o.usage[c.Node] = o.Used(c.Node).With(p)
 }
 
 // Process implements State.

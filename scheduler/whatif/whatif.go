@@ -120,8 +120,13 @@ func (w *question) add(like *api.Node, count int) (string, error) {
 		return "", api.Errorf(api.CodeInvalid, "a new node needs cpu and memory above 0, not %s and %s",
 			like.Capacity.CPU, like.Capacity.Memory)
 	}
+	subnet := like.Subnet
+	for n := range w.o.Nodes() {
+		subnet = cmp.Or(subnet, n.Subnet) // only its size matters, which is the same for all
+	}
 	for i := range count {
 		n := *like
+		n.Subnet = subnet
 		n.ID = api.NodeID(fmt.Sprintf("(new %d)", i+1))
 		n.Name, n.Pool, n.Status = string(n.ID), cmp.Or(n.Pool, api.DefaultPool), api.NodeReady
 		w.o.addNode(&n)

@@ -54,7 +54,7 @@ func (c *checker) process(p *api.Process) {
 	if collision := c.used[p.Node].Collides(p.Grant); collision != "" {
 		c.say("%s of node %s is held twice, by %s as well", collision, p.Node, p.ID)
 	}
-	c.used[p.Node] = c.used[p.Node].Add(p.Ask, p.Grant)
+	c.used[p.Node] = c.used[p.Node].With(p)
 	if p.Kind != api.KindService || p.Desired != api.DesiredRun {
 		return
 	}

@@ -111,10 +111,10 @@ func (c *Change) reserve(p *api.Process, sign int) {
 	}
 	u := c.ownUsage(p)
 	if sign > 0 {
-		u.Usage = u.Add(p.Ask, p.Grant)
+		u.Usage = u.With(p)
 		u.live.Put(new(processes.AssignedOf(p)))
 	} else {
-		u.Usage = u.Sub(p.Ask, p.Grant)
+		u.Usage = u.Without(p)
 		u.live.Drop(p.ID)
 	}
 	if u.live.Len() == 0 {
