@@ -223,7 +223,7 @@ func (s *Server) mayUseImages(user, password, repo, action string) error {
 	if err != nil {
 		return err
 	}
-	if !imageRight(who, repo, action) {
+	if !imageRight(who, repo, action) || s.leftByOthers(who, repo) {
 		if who.Role == auth.RoleViewer && action == registry.ActionPull {
 			return api.Errorf(api.CodeDenied, "token %q has the role %s, which may not pull %q; that needs the role %s",
 				who.Name, who.Role, repo, auth.RoleDeployer)

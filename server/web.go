@@ -82,7 +82,7 @@ func (s *Server) openSelfConn() (err error) {
 // routes returns the handler of the HTTPS listener.
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/v2/", s.authenticateMachines(s.registry))
+	mux.Handle("/v2/", s.authenticateMachines(s.hideForeignTags(s.registry)))
 	s.routePeers(mux)
 	mux.Handle("GET /metrics", s.authorizeMetrics(promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{})))
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {

@@ -155,6 +155,11 @@ var Mutants = []Mutant{
 	{"call a service well between two crashes", "server/troubles/services.go", "if l == nil && !missing {",
 		"if !missing {", Finder{"./server/troubles", "^TestCrashLoopIsOneTrouble$", ""}},
 
+	// Access.
+	{"a token follows the name of its app", "raftstore/state/view/reach.go",
+		"return l.App == a.Name && l.Created.Equal(a.Created)", "return l.App == a.Name",
+		Finder{"./raftstore/state", "^TestTokensFollowApps$", ""}},
+
 	// The agent.
 	{"ignore the stop", "agent/next.go", "case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != \"\":",
 		"case l.Unwanted || l.StopReason != \"\":", scenario("TestRollingDeployKeepsTheMinimum")},

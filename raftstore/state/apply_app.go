@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/apps"
+	"slipway/raftstore/state/access"
 )
 
 // app returns a copy of an app, which the caller may change.
@@ -27,6 +28,7 @@ func (c *change) createApp(cmd CreateApp) *api.Error {
 	a := cmd.App
 	a.Created, a.NextRelease, a.Volumes = c.At, 1, c.volumeDirFor(a.Name)
 	c.SaveApp(a)
+	access.BindCreator(&c.Change, &a)
 	c.Event("app.created", a.Name, string(a.Name), "")
 	return nil
 }

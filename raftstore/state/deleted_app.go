@@ -47,9 +47,19 @@ func (c *change) deletedApp(ref string) (*DeletedApp, *api.Error) {
 	case 1:
 		return same[0], nil
 	default:
-		return nil, api.Errorf(api.CodeConflict,
-			"%d apps with the name %q were deleted; name one by its ID, see: slipway apps undelete", len(same), ref)
+		return nil, SeveralDeleted(len(same), ref)
 	}
+}
+
+// SeveralDeleted returns the error for a name that n deleted apps had.
+func SeveralDeleted(n int, name string) *api.Error {
+	return api.Errorf(api.CodeConflict,
+		"%d apps with the name %q were deleted; name one by its ID, see: slipway apps undelete", n, name)
+}
+
+// StillStopping returns the error for an app that cannot be restored yet.
+func StillStopping(app api.AppName) *api.Error {
+	return api.Errorf(api.CodeConflict, "app %q is still being stopped; try again in a moment", app)
 }
 
 // volumeDirFor returns the directory for the volumes of a new app. It is "", which means the app's name, unless nodes
@@ -68,6 +78,27 @@ func (c *change) volumeDirFor(app api.AppName) string {
 		}
 	}
 	return ""
+}
+
+// markSucceeded notes in the deleted apps with a name that another one has had it.
+func (c *change) markSucceeded(name api.AppName) {
+	if c.Format() < view.FormatApart {
+		return
+	}
+	for _, d := range slices.Collect(c.DeletedAppsNamed(name)) {
+		if !d.Succeeded {
+			marked := *d
+			marked.Succeeded = true
+			c.SaveDeletedApp(marked)
+		}
+	}
+}
+
+// wasSucceeded reports whether another app has had the name of a deleted one. Older formats have left no mark.
+func (c *change) wasSucceeded(d *DeletedApp) bool {
+	later := func(other *DeletedApp) bool { return other.Deleted.After(d.Deleted) }
+	return c.Format() >= view.FormatApart &&
+		(d.Succeeded || slices.ContainsFunc(slices.Collect(c.DeletedAppsNamed(d.App.Name)), later))
 }
 
 // keepDeletedApp keeps what is needed to restore a deleted app.
@@ -119,7 +150,7 @@ func (c *change) keepVolumeProcesses(d *DeletedApp) {
 
 func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	if a, ok := c.App(api.AppName(cmd.App)); ok && a.Deleting {
-		return api.Errorf(api.CodeConflict, "app %q is still being stopped; try again in a moment", a.Name)
+		return StillStopping(a.Name)
 	}
 	d, err := c.deletedApp(cmd.App)
 	if err != nil {
@@ -133,6 +164,9 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	c.EraseDeletedApp(d.ID)
 	a := d.App
 	a.Deleting, a.Deployment = false, ""
+	if c.wasSucceeded(d) {
+		a.Returned = c.At
+	}
 	if a.Expires.Before(c.At) {
 		a.Expires = time.Time{} // or it would be deleted again at once
 	}

@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/managed"
 	"slipway/raftstore/passes"
+	"slipway/raftstore/state/access"
 	"slipway/raftstore/state/backups"
 	"slipway/raftstore/state/view"
 )
@@ -94,6 +95,9 @@ func (c *change) raiseFormat(cmd RaiseFormat) *api.Error {
 			c.adoptVolumes(a.Name)
 			backups.NoteLimits(&c.Change, a)
 		}
+	}
+	if before < view.FormatApart && cmd.To >= view.FormatApart {
+		access.BindTokens(&c.Change)
 	}
 	return nil
 }

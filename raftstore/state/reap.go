@@ -84,6 +84,7 @@ func (c *change) removeApp(name api.AppName) {
 			return
 		}
 	}
+	c.markSucceeded(name)
 	c.keepDeletedApp(a, c.takeVolumes(name))
 	for _, p := range slices.Collect(c.ProcessesOfApp(name)) {
 		c.EraseProcess(p)

@@ -19,6 +19,7 @@ type (
 	HostConflict = view.HostConflict
 	DeletedApp   = view.DeletedApp
 	Stamp        = view.Stamp
+	Spans        = view.Spans
 )
 
 // Never is the due time of a timer that will not run again.

@@ -171,11 +171,8 @@ func check(who Identity, r rule, request any) error {
 		return nil
 	case app == "" && r.allApps:
 		return nil
-	case !who.CanAccess(app):
-		return api.Errorf(api.CodeDenied,
-			"token %q does not reach app %q; ask an admin for one that does, and run: slipway login", who.Name, app)
 	}
-	return nil
+	return who.CheckAccess(app)
 }
 
 // appOf returns the app that a request is about, or false if requests of this type have none.

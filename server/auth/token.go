@@ -66,11 +66,33 @@ type Identity struct {
 	Apps []api.AppName
 	// Pass is the ID of the pass that a browser has for the token; "" for the token itself.
 	Pass string
+
+	store Store // says which apps the names in Apps mean; nil if no Guard has made the identity
 }
 
-// CanAccess reports whether the identity has access to the app at all.
+// CanAccess reports whether the identity has access to the app that has a name now. A stream keeps its identity, so
+// the answer comes from the current state.
 func (i Identity) CanAccess(app api.AppName) bool {
-	return len(i.Apps) == 0 || slices.Contains(i.Apps, app)
+	if len(i.Apps) == 0 || i.store == nil {
+		return len(i.Apps) == 0 || slices.Contains(i.Apps, app)
+	}
+	v := i.store.View()
+	t, ok := v.Token(i.Token)
+	return ok && v.ReachesName(t, app)
+}
+
+// CheckAccess is CanAccess with an error that says why not.
+func (i Identity) CheckAccess(app api.AppName) error {
+	switch {
+	case i.CanAccess(app):
+		return nil
+	case slices.Contains(i.Apps, app):
+		return api.Errorf(api.CodeDenied,
+			"token %q does not reach app %q: it is for a deleted app of this name; ask an admin for a new one, and run: "+
+				"slipway login", i.Name, app)
+	}
+	return api.Errorf(api.CodeDenied,
+		"token %q does not reach app %q; ask an admin for one that does, and run: slipway login", i.Name, app)
 }
 
 // Can reports whether the identity's role includes the right.
@@ -145,7 +167,7 @@ func (g *Guard) owner(t *state.Token) (Identity, error) {
 		return Identity{}, api.Errorf(api.CodeDenied, "token %q expired on %s; ask an admin for a new one",
 			t.Name, t.Expires.UTC().Format(time.DateOnly))
 	}
-	return Identity{Token: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps}, nil
+	return Identity{Token: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, store: g.store}, nil
 }
 
 // IdentifyMachine returns the machine at the other end of a connection. The error has the code denied if there is no

@@ -26,7 +26,8 @@ func newFixture(t *testing.T) *fixture {
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
 		f.apply(state.RegisterNode{Node: api.Node{ID: id, Name: "host" + string(id[1:]), Capacity: api.Amount{CPU: 8000, Memory: 4 * api.GiB}}})
 	}
-	f.apply(state.CreateApp{App: api.App{Name: "shop"}})
+	f.index++ // the app is older than its metrics
+	f.state.Apply(f.index, state.Entry{At: now.Add(-time.Hour), Actor: "ann", Command: state.CreateApp{App: api.App{Name: "shop"}}})
 	return f
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -94,7 +95,9 @@ func tokenApps(t api.Token) string {
 	}
 	names := make([]string, len(t.Apps))
 	for i, a := range t.Apps {
-		names[i] = string(a)
+		if names[i] = string(a); slices.Contains(t.Deleted, a) {
+			names[i] += " (deleted)"
+		}
 	}
 	return strings.Join(names, ",")
 }

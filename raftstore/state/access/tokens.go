@@ -29,6 +29,7 @@ func PutToken(c *view.Change, t view.Token) *api.Error {
 	if known {
 		what = "token.changed"
 	}
+	bind(c, &t)
 	c.SaveToken(t)
 	c.Event(what, "", t.Name, summary(&t))
 	return nil

@@ -35,6 +35,8 @@ type Token struct {
 	Expires time.Time // zero for never
 	// Pins is the fingerprint of the authority that a join token names; "" in all others.
 	Pins string `json:",omitempty"`
+	// Lives are the apps that the names in Apps mean, also deleted ones. Apply sets them.
+	Lives []Life `json:",omitempty" since:"12"`
 }
 
 // Rack has the settings of the rack.

@@ -21,6 +21,8 @@ type DeletedApp struct {
 	// was deleted before FormatVolumes.
 	VolumeProcesses []api.Process `json:"keepers,omitempty"`
 	Backups         []api.Backup  `json:"backups,omitempty"`
+	// Succeeded is set when another app has had the name since, and was deleted too.
+	Succeeded bool `json:"succeeded,omitempty" since:"12"`
 	// Volumes are the records of its volumes, if it was deleted in FormatVolumes or later.
 	Volumes []*api.VolumeRecord `json:"volumes,omitempty"`
 }

@@ -46,7 +46,7 @@ func (s Machines) Events(r *pb.EventsRequest, stream grpc.ServerStreamingServer[
 			}
 		}
 		for i := range u.Events {
-			if e := &u.Events[i]; e.Index > max(r.GetAfter(), v.Index()) && s.includesEvent(ctx, r, e) {
+			if e := &u.Events[i]; e.Index > max(r.GetAfter(), v.Index()) && s.includesEvent(ctx, u.View, r, e) {
 				if err := send(e); err != nil {
 					return err
 				}
@@ -84,7 +84,7 @@ func (s Machines) past(ctx context.Context, v *state.View, r *pb.EventsRequest) 
 	}
 	for _, e := range v.Events() {
 		recent := r.GetSince() == 0 || !e.At.Before(time.Unix(0, r.GetSince()))
-		if recent && e.Index > r.GetAfter() && s.includesEvent(ctx, r, e) {
+		if recent && e.Index > r.GetAfter() && s.includesEvent(ctx, v, r, e) {
 			out = append(out, e)
 		}
 	}
@@ -101,12 +101,15 @@ func (s Machines) past(ctx context.Context, v *state.View, r *pb.EventsRequest) 
 
 // includesEvent reports whether an event was asked for, and the caller may see it. Only administrators see events about
 // tokens.
-func (s Machines) includesEvent(ctx context.Context, r *pb.EventsRequest, e *api.Event) bool {
+func (s Machines) includesEvent(ctx context.Context, v *state.View, r *pb.EventsRequest, e *api.Event) bool {
 	switch {
 	case r.GetApp() != "" && string(e.App) != r.GetApp():
 		return false
+	case e.Type == "app.purged": // another app may have the name by now
+		_, limited := s.LimitedToken(ctx, v)
+		return !limited && s.Cfg.Callers.Visible(ctx, e.App)
 	case e.App != "":
-		return s.Cfg.Callers.Visible(ctx, e.App)
+		return s.Spans(ctx, v, e.App).Contain(e.At)
 	}
 	return !strings.HasPrefix(e.Type, "token.") || s.Cfg.Callers.IsAdmin(ctx)
 }

@@ -29,6 +29,7 @@ func (s Machines) GetCaller(ctx context.Context, _ *pb.GetCallerRequest) (*pb.Do
 		return nil, pb.Error(api.Errorf(api.CodeDenied, "the token was deleted"))
 	}
 	info := tokenInfo(t)
+	info.Deleted = v.LostApps(t)
 	if p, ok := v.Pass(pass); ok && (info.Expires.IsZero() || p.Expires.Before(info.Expires)) {
 		info.Expires = p.Expires
 	}

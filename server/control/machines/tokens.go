@@ -31,7 +31,9 @@ func (s Machines) ListTokens(ctx context.Context, _ *pb.ListTokensRequest) (*pb.
 	}
 	tokens := []api.Token{}
 	for t := range v.Tokens() {
-		tokens = append(tokens, tokenInfo(t))
+		info := tokenInfo(t)
+		info.Deleted = v.LostApps(t)
+		tokens = append(tokens, info)
 	}
 	slices.SortFunc(tokens, func(a, b api.Token) int { return strings.Compare(a.Name, b.Name) })
 	return core.Docs(tokens, nil)

@@ -19,6 +19,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/durable/history"
+	"slipway/raftstore/state"
 	"slipway/server/control/core"
 )
 
@@ -118,7 +119,8 @@ func matchersOf(list []*labels.Matcher) (out []history.Matcher) {
 // collection is what the nodes have for one selector.
 type collection struct {
 	query    history.Query
-	visible  func(labels []string) bool
+	visible  func(labels []string) state.Spans
+	names    bool // the values are not wanted
 	mu       sync.Mutex
 	series   map[string][]point
 	count    int
@@ -128,7 +130,8 @@ type collection struct {
 
 // collect asks all servers and nodes.
 func (c *collector) collect(ctx context.Context, q history.Query) (*collection, error) {
-	found := &collection{query: q, visible: c.visible, series: map[string][]point{}}
+	found := &collection{query: q, visible: c.visible, names: q.Names, series: map[string][]point{}}
+	q.Names = q.Names && !c.needsTimes(q)
 	if c.Cfg.History != nil {
 		if err := c.Cfg.History(q, found.add); err != nil {
 			return nil, err
@@ -166,13 +169,32 @@ func (f *collection) lack(err error) {
 	f.warnings.Add(err)
 }
 
-// visible reports whether the caller may see a series. Those without an app are about the rack.
-func (c *collector) visible(pairs []string) bool {
-	app := api.AppName(label(pairs, "app"))
-	if c.own {
-		return c.app == app && (c.hidden == nil || !c.hidden(pairs))
+// needsTimes reports whether only the times of its values can tell that a series is one of the caller's apps, and not
+// one of another app with the same name. Nodes list the series of whole hours.
+func (c *collector) needsTimes(q history.Query) bool {
+	v := c.Cfg.Store.View()
+	t, limited := c.LimitedToken(c.ctx, v)
+	return limited && slices.ContainsFunc(t.Apps, func(app api.AppName) bool {
+		spans := v.SpansOf(t, app)
+		return len(spans) > 0 && !spans.Cover(q.From.Add(-time.Hour), q.To.Add(time.Hour))
+	})
+}
+
+// visible returns the times of which the caller may see a series. Those without an app are about the rack.
+func (c *collector) visible(pairs []string) state.Spans {
+	v, app := c.Cfg.Store.View(), api.AppName(label(pairs, "app"))
+	switch {
+	case c.app != app && (c.own || c.app != ""):
+		return nil
+	case !c.own:
+		return c.Spans(c.ctx, v, app)
+	case c.hidden != nil && c.hidden(pairs):
+		return nil
 	}
-	return (c.app == "" || c.app == app) && c.Cfg.Callers.Visible(c.ctx, app)
+	if a, ok := v.App(app); ok {
+		return state.Spans{{From: a.NameSince()}}
+	}
+	return state.Spans{{}}
 }
 
 // label returns the value of a label; "" if the series does not have it.
@@ -223,7 +245,8 @@ func (f *collection) add(part []history.Series) error {
 	defer f.mu.Unlock()
 	from, to := f.query.From.UnixMilli(), f.query.To.UnixMilli()
 	for _, s := range part {
-		if len(s.Labels)%2 != 0 || !f.visible(s.Labels) {
+		spans := f.visible(s.Labels)
+		if len(s.Labels)%2 != 0 || len(spans) == 0 {
 			continue
 		}
 		key := history.Key(s.Labels...)
@@ -235,10 +258,16 @@ func (f *collection) add(part []history.Series) error {
 				continue
 			}
 			for _, p := range all {
-				if p.At >= from && p.At <= to {
+				if p.At >= from && p.At <= to && spans.Contain(time.UnixMilli(p.At)) {
 					points = append(points, point{p.At, p.Value})
 				}
 			}
+			if len(points) == 0 {
+				continue // not even its labels are for the caller
+			}
+		}
+		if f.names {
+			points = nil
 		}
 		if f.count += len(points) - len(f.series[key]); f.count > samplesMax {
 			return tooMany()

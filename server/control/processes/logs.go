@@ -43,6 +43,9 @@ func (s Processes) logSession(stream sessionStream, open *pb.Open) error {
 	if err := checkLogQuery(v, a, &q); err != nil {
 		return err
 	}
+	if _, limited := s.LimitedToken(ctx, v); limited { // the margin could have the last lines of another app
+		notBefore(&q, a.NameSince())
+	}
 	if q.Kept {
 		return stream.Send(&pb.Frame{Kind: &pb.Frame_Answer{Answer: pb.Marshal(s.logsKept(ctx, v, a))}})
 	}
@@ -239,6 +242,9 @@ func (s Processes) followLogs(ctx context.Context, f logFollow) error {
 				return api.Errorf(api.CodeUnavailable, "the server is stopping")
 			}
 			v = next
+			if err := s.checkStillOwn(ctx, v, f.query.App); err != nil {
+				return err
+			}
 		case b := <-batches:
 			if err := t.take(s.Server, b); err != nil {
 				return err
@@ -247,6 +253,14 @@ func (s Processes) followLogs(ctx context.Context, f logFollow) error {
 			t.retry()
 		}
 	}
+}
+
+// checkStillOwn returns an error if the name of a followed app has gone to one that the caller does not reach.
+func (s Processes) checkStillOwn(ctx context.Context, v *state.View, name api.AppName) error {
+	if a, ok := v.App(name); ok && !s.Reaches(ctx, v, a) {
+		return api.Errorf(api.CodeDenied, "your token does not reach app %q any more; ask an admin for one that does", name)
+	}
+	return nil
 }
 
 // rest sends the lines of nodes that were not sent yet.

@@ -48,12 +48,16 @@ func checkLogQuery(v *state.View, a *api.App, q *api.LogQuery) error {
 		}
 	}
 	q.App = a.Name
-	created := a.Created.Add(-clockMargin)
-	if q.Since.Before(created) {
-		q.Since = created
-	}
-	maps.DeleteFunc(q.After, func(_ string, m api.LogMark) bool { return m.At.Before(created) })
+	notBefore(q, a.Created.Add(-clockMargin))
 	return nil
+}
+
+// notBefore limits a query to the lines since a time.
+func notBefore(q *api.LogQuery, first time.Time) {
+	if q.Since.Before(first) {
+		q.Since = first
+	}
+	maps.DeleteFunc(q.After, func(_ string, m api.LogMark) bool { return m.At.Before(first) })
 }
 
 // hadService reports whether an earlier release had a service, whose lines may still be there.

@@ -107,7 +107,7 @@ func (s Processes) ListDeleted(ctx context.Context, _ *pb.ListAppsRequest) (*pb.
 	}
 	list := []api.DeletedApp{}
 	for d := range v.DeletedApps() {
-		if s.Cfg.Callers.Visible(ctx, d.App.Name) {
+		if s.Reaches(ctx, v, &d.App) {
 			list = append(list,
 				api.DeletedApp{ID: d.ID, Name: d.App.Name, Deleted: d.Deleted, Until: d.Deleted.Add(api.KeptDeleted)})
 		}
@@ -118,8 +118,13 @@ func (s Processes) ListDeleted(ctx context.Context, _ *pb.ListAppsRequest) (*pb.
 // UndeleteApp restores a deleted app with its volumes, and deploys the release that was active.
 func (s Processes) UndeleteApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
 	req := s.Request(ctx, r.GetRequestId())
-	cmd := state.UndeleteApp{App: r.GetApp(), Deployment: req.Ids.Deployment()}
-	if _, err := s.Propose(ctx, req, "undelete", cmd); err != nil {
+	ref, err := s.ownDeleted(ctx, r.GetApp())
+	if err == nil {
+		_, err = s.Propose(ctx, req, "undelete", state.UndeleteApp{App: ref, Deployment: req.Ids.Deployment()})
+	} else {
+		err = s.Repeated(req, "undelete", err)
+	}
+	if err != nil {
 		return nil, pb.Error(err)
 	}
 	name, _, _ := strings.Cut(r.GetApp(), ".") // an ID begins with the name and a dot
