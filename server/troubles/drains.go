@@ -75,14 +75,15 @@ func (s *search) drainsOf(app api.AppName) {
 		}
 		t := api.Trouble{Kind: api.TroubleDrain, App: app, Object: d.Name,
 			Next: []string{command("", "drains"), command("", "drains", "test", d.Name)}}
-		problem, nodes := "", []string{}
+		problem, nodes, dropping := "", []string{}, d.Lost > 0 && s.Now.Sub(d.LastDrop) < dropAge
 		for _, n := range d.Nodes {
-			if n.Problem != "" {
+			// If nothing waits, the problem is why the last lines were dropped. It stays until the next line is sent.
+			if n.Problem != "" && (dropping || n.Dropped == 0 || n.Waiting > 0) {
 				problem, nodes = cmp.Or(problem, n.Problem), append(nodes, cmp.Or(n.Name, string(n.Node)))
 			}
 		}
 		switch {
-		case d.Lost > 0 && s.Now.Sub(d.LastDrop) < dropAge:
+		case dropping:
 			t.State, t.Summary, t.Since = "dropping", "drain "+d.Name+" drops lines", d.FirstDrop
 			t.Evidence = []string{fmt.Sprintf("dropped lines: %d, the last at %s", d.Lost, stamp(d.LastDrop))}
 		case problem != "":

@@ -286,14 +286,14 @@ func TestDrainDropsLines(t *testing.T) {
 	}
 	report(api.DrainCounts{Dropped: 50}) // before this leader
 	r.want()
-	report(api.DrainCounts{Dropped: 50, Problem: "connection refused"})
+	report(api.DrainCounts{Dropped: 50, Waiting: 80, Problem: "connection refused"})
 	r.says(r.want("drain/logs failed")[0], "on n1: connection refused", "slipway drains test logs")
 	report() // the node does not answer
 	report(api.DrainCounts{Dropped: 57})
 	report(api.DrainCounts{Dropped: 2}) // its agent has started again
 	r.says(r.want("drain/logs dropping")[0], "dropped lines: 9")
 	r.skip(11 * time.Minute)
-	report(api.DrainCounts{Dropped: 2})
+	report(api.DrainCounts{Dropped: 2, Problem: "answers 400"}) // no line has followed those that were refused
 	r.want()
 	report(api.DrainCounts{Dropped: 3})
 	r.says(r.want("drain/logs dropping")[0], "dropped lines: 1,")
