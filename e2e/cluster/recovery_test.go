@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -91,9 +92,11 @@ func (r *rack) lostTokens() {
 	s := r.Servers()[1]
 	trust := filepath.Join(s.Data, "machine/trust.pem")
 	r.In(r.slipwayd(s, "admin-token", "--dir", s.Data)).Must("login", s.Addr(), "--ca", trust)
-	secret, err := r.CLI(r.T.Context(), "tokens", "create", "ann2", "--role", "admin").Output()
+	doc, err := r.CLI(r.T.Context(), "tokens", "create", "ann2", "--role", "admin", "--json").Output()
 	r.must(err)
-	r.In(string(secret)).Must("login", s.Addr(), "--ca", trust)
+	var created struct{ Secret string }
+	r.must(json.Unmarshal(doc, &created))
+	r.In(created.Secret).Must("login", s.Addr(), "--ca", trust)
 }
 
 func (r *rack) lostKeyring() {
