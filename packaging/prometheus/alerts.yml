@@ -124,6 +124,14 @@ groups:
         annotations:
           summary: 'The {{ $labels.kind }} {{ $labels.object }} of {{ or $labels.app "the rack" }} has a trouble.'
           runbook: "`slipway status` has the evidence and the next commands."
+      - alert: SlipwayDiskFull
+        # SlipwayTrouble comes first, at 80 %.
+        expr: max by (object) (slipway_trouble{kind="disk",state=~"nearly-full|full"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of node {{ $labels.object }} is full, or nearly.
+          runbook: "The node gets no new processes, and databases on it fail when they cannot write. `slipway nodes info NODE` names the file system. Enlarge it, or delete files."
       - alert: SlipwayCertificateExpires
         # SlipwayTrouble comes first, when a renewal is late. This one is the last call.
         expr: max by (app, host) (slipway_certificate_expiry_timestamp_seconds) - time() < 86400

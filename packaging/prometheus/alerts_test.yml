@@ -163,3 +163,15 @@ tests:
       - expr: group by (host) (ALERTS{alertstate="firing",alertname="SlipwayCertificateExpires"})
         eval_time: 20m
         exp_samples: [{labels: '{host="shop.example.com"}', value: 1}]
+  - name: a disk fills
+    interval: 30s
+    input_series:
+      - {series: 'slipway_trouble{instance="a",kind="disk",object="n1",state="filling"}', values: '1x19 stale'}
+      - {series: 'slipway_trouble{instance="a",kind="disk",object="n1",state="nearly-full"}', values: '_x20 1x20'}
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS{alertstate="firing",object="n1"})
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="SlipwayTrouble"}', value: 1}]
+      - expr: group by (alertname) (ALERTS{alertstate="firing",object="n1",severity="critical"})
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="SlipwayDiskFull"}', value: 1}]

@@ -27,6 +27,7 @@ type Input struct {
 var ofRack = []func(*search){
 	(*search).servers,
 	(*search).nodes,
+	(*search).disks,
 	(*search).pools,
 	(*search).upgrade,
 	(*search).rackCertificates,
@@ -37,6 +38,7 @@ var ofRack = []func(*search){
 // ofApp has the kinds whose troubles belong to an app. They are not called for one that is being deleted.
 var ofApp = []func(*search, *api.App){
 	(*search).services,
+	(*search).oversizedVolumes,
 	(*search).backups,
 	(*search).certificates,
 	(*search).builds,
@@ -53,6 +55,8 @@ type search struct {
 	found []api.Trouble
 	names certificateIndex // nil until it is needed
 	cloud *cloudIndex      // nil until it is needed
+
+	oversized map[api.AppName][]oversized // nil until it is needed
 }
 
 // Find returns what is wrong now: the urgent troubles first, and of those first the ones of the rack.

@@ -102,6 +102,7 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 		t.Evidence = append(t.Evidence, ending(culprit)...)
 	}
 	t.Evidence = append(t.Evidence, evidence...)
+	s.blameDisk(&t, culprit)
 	if node, away := s.lostNode(x); away {
 		t.Cause = api.TroubleKey(api.TroubleNode, "", string(node.ID))
 		t.Evidence = append(t.Evidence, fmt.Sprintf("it ran on node %s, which is away", nodeName(node)))
