@@ -72,7 +72,7 @@ func TestADatabaseOutlivesAReboot(t *testing.T) {
 	r.BaseImages("postgres")
 	r.Must("rack", "resources", "create", "postgres", "--name", "store", "version=15", "cpu=50", "mem=128")
 	sql := func(query string) string {
-		return strings.TrimSpace(r.Must("exec", "resource-store", "-a", "store", "--", "psql", "-h", "/tmp", "-U", "app", "-qAtc", query, "app"))
+		return strings.TrimSpace(r.Must("exec", "resource-store", "-a", "store", "--", "psql", "-U", "app", "-qAtc", query, "app"))
 	}
 	sql("CREATE TABLE visits AS SELECT n, 'page ' || n AS page FROM generate_series(1, 1000) n")
 	list, err := r.Processes(t.Context(), client.ProcessFilter{App: "store"})

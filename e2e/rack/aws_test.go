@@ -25,7 +25,7 @@ import (
 func region(certificate string) string {
 	const tls = "configMounts: [{id: tls, dir: /tls, filename: pem}]"
 	const database = `{image: 'postgres:15', environment: [POSTGRES_PASSWORD=master], scale: {cpu: 20, memory: 128}, ` + tls + `,
-    command: "sh -c 'cp /tls/pem /tmp && chown postgres /tmp/pem && chmod 600 /tmp/pem && exec entrypoint postgres
+    command: "sh -c 'cp /tls/pem /tmp && chown postgres /tmp/pem && chmod 600 /tmp/pem && exec docker-entrypoint.sh postgres
       -c ssl=on -c ssl_cert_file=/tmp/pem -c ssl_key_file=/tmp/pem'"}`
 	return fmt.Sprintf(`services:
   database: %s
@@ -33,7 +33,7 @@ func region(certificate string) string {
   orders: %[1]s
   stock: {image: mariadb, scale: {cpu: 20, memory: 256}, %s,
     environment: [MARIADB_ROOT_PASSWORD=master, MARIADB_DATABASE=master, MARIADB_USER=master, MARIADB_PASSWORD=master],
-    command: "sh -c 'cp /tls/pem /tmp && chown mysql /tmp/pem && exec entrypoint mariadbd --log-bin
+    command: "sh -c 'cp /tls/pem /tmp && chown mysql /tmp/pem && exec docker-entrypoint.sh mariadbd --log-bin
       --character-set-server=utf8mb4 --ssl-cert=/tmp/pem --ssl-key=/tmp/pem'"}
   cache: {image: 'redis:7', scale: {cpu: 20, memory: 32}}
   sessions: {image: 'redis:7', scale: {cpu: 20, memory: 32}, %s,
@@ -111,7 +111,7 @@ func (a *atAWS) run(i awsfake.Instance) (host string, port int) {
 	script := "" // which only shows that the process runs
 	switch port = 6379; {
 	case i.Engine == "postgres":
-		port, script = 5432, fmt.Sprintf(`until pg_isready -qh /tmp; do sleep 0.1; done; psql -h /tmp -U postgres -v ON_ERROR_STOP=1 `+
+		port, script = 5432, fmt.Sprintf(`until pg_isready -qh 127.0.0.1; do sleep 0.1; done; psql -U postgres -v ON_ERROR_STOP=1 `+
 			`-qc "CREATE ROLE %s LOGIN CREATEDB CREATEROLE PASSWORD '%s'" -c "CREATE DATABASE %s OWNER %[1]s"`, i.User, i.Password, i.Database)
 	case i.Engine == "mariadb":
 		port, script = 3306, mariaDB(i)

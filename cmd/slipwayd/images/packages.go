@@ -16,92 +16,46 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-// service is an image of a server program from Debian packages. It supports the variables and the command of the
-// official image with that name, as far as the rack uses them.
+// service is an image of a server program from Debian packages. It has the variables, the command and the volume of the
+// official image with that name.
 type service struct {
 	packages []string
 	entry    string // a script for busybox sh
 	user     string
 	uid      int
 	path     string // of its programs, before the usual PATH
+	version  string // the variable that has it
+	locale   bool   // it has en_US.utf8
 	config   v1.Config
 }
+
+// set returns a set with one member, as the configuration of an image has its volumes and ports.
+func set(member string) map[string]struct{} { return map[string]struct{}{member: {}} }
 
 var services = map[string]service{
 	"postgres": {
 		packages: []string{"postgresql-15"}, entry: postgresEntry, user: "postgres", uid: 999,
-		path:   "/usr/lib/postgresql/15/bin:",
-		config: v1.Config{Cmd: []string{"postgres"}, StopSignal: "SIGINT", Env: []string{"PGDATA=/var/lib/postgresql/data"}},
+		path: "/usr/lib/postgresql/15/bin:", version: "PG_VERSION", locale: true,
+		config: v1.Config{
+			Cmd: []string{"postgres"}, StopSignal: "SIGINT", Volumes: set("/var/lib/postgresql/data"),
+			Env: []string{"PGDATA=/var/lib/postgresql/data", "PG_MAJOR=15", "LANG=en_US.utf8"}, ExposedPorts: set("5432/tcp"),
+		},
 	},
 	"mariadb": {
-		packages: []string{"mariadb-server"}, entry: mariadbEntry, user: "mysql", uid: 999,
-		config: v1.Config{Cmd: []string{"mariadbd"}},
+		packages: []string{"mariadb-server"}, entry: mariadbEntry, user: "mysql", uid: 999, version: "MARIADB_VERSION",
+		config: v1.Config{Cmd: []string{"mariadbd"}, Volumes: set("/var/lib/mysql"), ExposedPorts: set("3306/tcp")},
 	},
 	"memcached": {
-		packages: []string{"memcached"},
-		entry:    "#!/bin/sh\n[ \"$1\" = memcached ] || exec \"$@\"\nshift\nexec memcached -u memcache \"$@\"\n",
-		user:     "memcache", uid: 11211, config: v1.Config{Cmd: []string{"memcached"}},
+		packages: []string{"memcached"}, entry: memcachedEntry, user: "memcache", uid: 11211, version: "MEMCACHED_VERSION",
+		config: v1.Config{Cmd: []string{"memcached"}, User: "memcache", ExposedPorts: set("11211/tcp")},
 	},
 	"redis": {
-		packages: []string{"redis-server"}, entry: redisEntry, user: "redis", uid: 999,
-		config: v1.Config{Cmd: []string{"redis-server"}, WorkingDir: "/data"},
+		packages: []string{"redis-server"}, entry: redisEntry, user: "redis", uid: 999, version: "REDIS_VERSION",
+		config: v1.Config{
+			Cmd: []string{"redis-server"}, WorkingDir: "/data", Volumes: set("/data"), ExposedPorts: set("6379/tcp"),
+		},
 	},
 }
-
-// postgresEntry creates a database on an empty volume. It starts again after an interrupted attempt, and never deletes
-// anything else.
-const postgresEntry = `#!/bin/sh
-set -e
-[ "$1" = postgres ] || exec "$@"
-user=${POSTGRES_USER:-postgres}
-mkdir -p "$PGDATA"
-[ ! -e "$PGDATA/.unfinished" ] || find "$PGDATA" -mindepth 1 -maxdepth 1 ! -name .unfinished -exec rm -rf {} +
-if [ ! -s "$PGDATA/PG_VERSION" ]; then
-	touch /tmp/.password && chmod 600 /tmp/.password && printf '%s\n' "$POSTGRES_PASSWORD" >/tmp/.password
-	chown postgres /tmp/.password
-	mkdir -p /tmp/new && chown postgres /tmp/new
-	su -s /bin/sh -c 'exec "$0" "$@"' -- postgres initdb -D /tmp/new/data -U "$user" -E UTF8 --locale=C.UTF-8 --auth-local=trust --auth-host=scram-sha-256 --pwfile=/tmp/.password >/dev/null
-	rm /tmp/.password
-	echo 'host all all all scram-sha-256' >>/tmp/new/data/pg_hba.conf
-	echo "CREATE DATABASE \"${POSTGRES_DB:-$user}\"" | su -s /bin/sh -c 'exec "$0" "$@"' -- postgres postgres --single -j -D /tmp/new/data postgres >/dev/null
-	touch "$PGDATA/.unfinished"
-	cp -a /tmp/new/data/. "$PGDATA" && sync && rm -rf /tmp/new "$PGDATA/.unfinished"
-fi
-chown postgres "$PGDATA" && chmod 700 "$PGDATA"
-shift
-exec su -s /bin/sh -c 'exec "$0" "$@"' -- postgres postgres -D "$PGDATA" -c listen_addresses='*' -c unix_socket_directories=/tmp -c jit=off -c dynamic_shared_memory_type=mmap "$@"
-`
-
-// mariadbEntry creates a database on an empty volume, as postgresEntry does.
-const mariadbEntry = `#!/bin/sh
-set -e
-case $1 in mariadbd) shift ;; -*) ;; *) exec "$@" ;; esac
-for v in ROOT_PASSWORD DATABASE USER PASSWORD; do eval "MARIADB_$v=\${MARIADB_$v:-\$MYSQL_$v}"; done # as a mysql
-data=/var/lib/mysql
-mkdir -p "$data" /run/mysqld && chown mysql "$data" /run/mysqld
-[ ! -e "$data/.unfinished" ] || find "$data" -mindepth 1 -maxdepth 1 ! -name .unfinished -exec rm -rf {} +
-if [ ! -d "$data/mysql" ]; then
-	touch "$data/.unfinished"
-	mariadb-install-db --user=mysql --datadir="$data" --auth-root-authentication-method=normal --skip-test-db >/dev/null
-	mariadbd --bootstrap --user=mysql --datadir="$data" <<SQL
-FLUSH PRIVILEGES;
-ALTER USER root@localhost IDENTIFIED BY '$MARIADB_ROOT_PASSWORD';
-CREATE DATABASE ` + "\\`$MARIADB_DATABASE\\`" + `;
-CREATE USER '$MARIADB_USER'@'%' IDENTIFIED BY '$MARIADB_PASSWORD';
-GRANT ALL ON ` + "\\`$MARIADB_DATABASE\\`" + `.* TO '$MARIADB_USER'@'%';
-SQL
-	sync && rm "$data/.unfinished"
-fi
-exec mariadbd --user=mysql --datadir="$data" --socket=/run/mysqld/mysqld.sock --bind-address=0.0.0.0 "$@"
-`
-
-const redisEntry = `#!/bin/sh
-set -e
-[ "$1" = redis-server ] || exec "$@"
-chown -R redis /data
-shift
-exec su -s /bin/sh -c 'exec "$0" "$@"' -- redis redis-server --dir /data --protected-mode no "$@"
-`
 
 // Services returns the names that Service knows.
 func Services() []string { return []string{"mariadb", "memcached", "postgres", "redis"} }
@@ -125,15 +79,16 @@ func Service(name, cacheDir string) (img v1.Image, version string, err error) {
 				fmt.Sprintf("root:x:0:0:root:/root:/bin/sh\n%s:x:%d:%d::/:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\n",
 					s.user, s.uid, s.uid)),
 			addText(t, "etc/group", fmt.Sprintf("root:x:0:\n%s:x:%d:\nnobody:x:65534:\n", s.user, s.uid)),
-			addScript(t, "usr/local/bin/entrypoint", s.entry),
+			addScript(t, "usr/local/bin/docker-entrypoint.sh", s.entry), addDir(t, "docker-entrypoint-initdb.d", 0o755),
+			addDir(t, "etc/mysql", 0o755), addText(t, "etc/mysql/my.cnf", mariadbConfig),
 		)
 	})
 	if err != nil {
 		return nil, "", fmt.Errorf("%s image: %w", name, err)
 	}
 	config := s.config
-	config.Entrypoint, config.Env = []string{"/usr/local/bin/entrypoint"},
-		append(slices.Clone(config.Env), "PATH="+s.path+pathBase)
+	config.Entrypoint, config.Env = []string{"docker-entrypoint.sh"},
+		append(slices.Clone(config.Env), "PATH="+s.path+pathBase, s.version+"="+version)
 	img, err = newImage(config, base, content, own)
 	return img, version, err
 }
@@ -145,6 +100,9 @@ const listsDir = "/var/lib/apt/lists"
 // than the package lists has the packages that they lead to, so nothing is downloaded.
 func packagesLayer(name, cacheDir string) (l v1.Layer, version string, err error) {
 	start, end := name+"-", "-"+goruntime.GOARCH
+	if services[name].locale {
+		end += "-en_US"
+	}
 	kept, _ := filepath.Glob(filepath.Join(cacheDir, start+"*"+end+layerEnd)) // the pattern is well formed
 	for _, path := range kept {
 		key := strings.TrimSuffix(filepath.Base(path), layerEnd)
@@ -163,7 +121,12 @@ func packagesLayer(name, cacheDir string) (l v1.Layer, version string, err error
 		return nil, "", err
 	}
 	key := start + version + end
-	l, err = cachedLayer(cacheDir, key, func(t *tar.Writer) error { return addPackages(t, debs) })
+	l, err = cachedLayer(cacheDir, key, func(t *tar.Writer) error {
+		if err := addPackages(t, debs); err != nil || !services[name].locale {
+			return err
+		}
+		return addLocale(t, debs)
+	})
 	if err == nil { // the layer may be older than the lists, which have the same version as before
 		now := time.Now()
 		err = os.Chtimes(filepath.Join(cacheDir, key+layerEnd), now, now)
@@ -223,6 +186,7 @@ var (
 		"etc/", "lib/systemd", "lib/udev", "usr/lib/x86_64-linux-gnu/gconv", "usr/lib/systemd", "usr/share/doc",
 		"usr/share/lintian", "usr/share/locale", "usr/share/man",
 		"usr/share/postgresql/15/man", "usr/lib/postgresql/15/lib/bitcode", "usr/share/bug", "var/",
+		"usr/lib/postgresql/15/lib/llvmjit",
 	}
 )
 
