@@ -351,7 +351,7 @@ func convoxDay() []ask {
 		{row: "GET /apps/{app}/resources/{name}", path: "/apps/shop/resources/db", status: 404, want: `"db"`},
 		{row: "GET /apps/{app}/resources/{name}/data", path: "/apps/shop/resources/db/data", status: 404, want: `"db"`},
 		{row: "PUT /apps/{app}/resources/{name}/data", path: "/apps/shop/resources/db/data", status: 404, want: `"db"`},
-		{row: "SOCKET /apps/{app}/resources/{name}/console", path: "/apps/shop/resources/db/console", want: "^" + unknown + `ERROR: .*"db".*\n` + unknown + "$"},
+		{row: "SOCKET /apps/{app}/resources/{name}/console", path: "/apps/shop/resources/db/console", want: `^ERROR: .*"db".*\n$`},
 		{row: "GET /apps/{app}", path: "/apps/shopp", status: 404, want: `^no such app: "shopp"; did you mean "shop"\?`},
 		{row: "GET /apps/{app}/releases", path: "/apps/shop/releases", query: "limit=1", want: `^\[\]\n$`},
 		{row: "POST /apps/{app}/releases", path: "/apps/shop/releases", form: url.Values{"env": {"VERSION=two\nLIST=a,b=c"}}, want: `"env":"LIST=a,b=c\\nVERSION=two".*"description":"env add:LIST add:VERSION"`},

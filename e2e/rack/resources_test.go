@@ -42,6 +42,10 @@ func TestResourcesKeepTheirData(t *testing.T) {
 	sql := func(query string) string {
 		return strings.TrimSpace(r.Must("exec", "web", "-a", app, "--", "sh", "-c", `psql "$DATABASE_URL" -qAtc "`+query+`"`))
 	}
+	if got := sql("SHOW shared_buffers"); got != "32MB" {
+		t.Errorf("postgres has %s of buffers in 128 MB", got)
+	}
+	contains(t, "/dev/shm of postgres", r.Must("exec", "resource-database", "-a", app, "--", "df", "-k", "/dev/shm"), " 131072 ")
 	sql("INSERT INTO visits SELECT now() FROM generate_series(1, 1000)")
 	contains(t, "redis", r.In("SET seen 42\n").Must("resources", "console", "cache", "-a", app), "OK")
 
@@ -213,6 +217,12 @@ services:
 	sql("DROP TABLE visits")
 	r.Must("resources", "restore", "database", "--yes", "-a", app)
 	contains(r.T, "mariadb after its backup was restored", sql("SELECT page FROM visits"), "über uns")
+	// No tag tells that this image is of no use.
+	path := filepath.Join(src, "slipway.yml")
+	writeFile(r.T, path, strings.Replace(readFile(r.T, path), "image: mariadb, options", "image: redis, options", 1))
+	if said, code := r.Slipway("deploy", src, "-a", app); code == 0 || !strings.Contains(said, "redis does not read the data of mariadb") {
+		r.T.Errorf("an image that cannot use the data: exit code %d\n%s", code, said)
+	}
 	contains(r.T, "memcached", r.Must("exec", "web", "-a", app, "--", "sh", "-c", `printf 'set a 0 0 1\r\nx\r\nquit\r\n' | nc "$CACHE_HOST" "$CACHE_PORT"`), "STORED")
 	r.Must("apps", "delete", app, "--yes")
 }
@@ -281,6 +291,15 @@ func (r *rack) convoxHasThem(app string) {
 		r.T.Errorf("the database is %+v", one)
 	}
 	contains(r.T, "console", c.socket(at+"/console", "SELECT count(*) FROM visits;\n", "Tty", "false"), "1000")
+	// As the CLI sends a pipe: with the size of the terminal that it prints to.
+	piped := []string{"User-Agent", "convox.go/3.24.9", "Height", "24", "Width", "80"}
+	if got := c.socket(at+"/console", "\\t\\a\nSELECT pg_sleep(1) \\gset\nSELECT count(*) FROM visits;\n", piped...); !strings.HasSuffix(got, "\n1000\n") || strings.Contains(got, exitMark) {
+		r.T.Errorf("a pipe into the console gives %q", got)
+	}
+	if got := c.socket("/apps/"+app+"/resources/cache/console", "GET seen\n", piped...); got != "42\n" {
+		r.T.Errorf("a pipe into the console of redis gives %q", got)
+	}
+	contains(r.T, "console with a terminal", c.socket(at+"/console", "SELECT count(*) + 1 FROM visits;\n", "Tty", "true", "Height", "24", "Width", "80"), "1001", exitMark+"0")
 	cache, err := url.Parse(c.get("/apps/" + app + "/resources/cache").URL)
 	if err != nil {
 		r.T.Fatal(err)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"slipway/api"
-	"slipway/api/client"
 	"slipway/server/rest/shapes"
 )
 
@@ -46,29 +45,11 @@ func resourceRoutes() []route {
 			method: socketMethod, path: "/apps/{app}/resources/{name}/console", summary: "Open the console of a resource",
 			right: rightDeploy,
 			calls: []string{"ListResources", "Session"}, params: append(slices.Clone(terminal), param{name: "Tty", in: inHeader,
-				kind: kindBool, doc: "give the client a terminal; true by default"}),
+				kind: kindBool, doc: "give the client a terminal; by default it gets one unless a line of input comes at once"}),
 
-			answer: exitStatus, serve: enterResource,
+			answer: exitStatus, shownAsItIs: true, serve: enterResource,
 		},
 	}
 }
 
 func (c *call) resource() api.ResourceName { return api.ResourceName(c.text("name")) }
-
-func enterResource(c *call) error {
-	r, err := c.rack.Resource(c, c.app(), c.resource())
-	if err != nil {
-		return err
-	}
-	if r.Process == "" && r.Client == "" || len(r.Console) == 0 {
-		return api.Errorf(api.CodeUnavailable, "resource %s is %s and has no console", r.Name, r.Status)
-	}
-	code, err := c.rack.Exec(c, c.app(),
-		client.Exec{Process: r.Process, Service: r.Client, Command: r.Console, TTY: c.flag("Tty", true), Size: c.size()},
-		client.Streams{In: c.input, Out: c.socket, Err: c.socket})
-	if err != nil {
-		return err
-	}
-	c.socket.Exit(code)
-	return nil
-}

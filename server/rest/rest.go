@@ -99,6 +99,7 @@ type call struct {
 	sawApp  bool            // see conns.State.Begin
 	socket  *sockets.Socket // the websocket, once it is open
 	input   io.Reader       // what the client of the websocket sends
+	exits   bool            // the client gets an exit status
 }
 
 // answer serves a request with its route, and sends the error if there is one.

@@ -30,7 +30,9 @@ type route struct {
 	body string
 	// answer is a value of the type in the answer; nil for "ok", or for bytes.
 	answer any
-	serve  func(c *call) error
+	// shownAsItIs is true if the CLI of Convox does not look for an exit status in the answer, and would print it.
+	shownAsItIs bool
+	serve       func(c *call) error
 	// unsupported is the reason why the rack does not support this yet: the route answers 501.
 	unsupported string
 }

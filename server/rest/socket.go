@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/coder/websocket"
 
@@ -34,7 +35,8 @@ func (a *API) serveSocket(c *call, rt *route, failed error) error {
 	}
 	go c.socket.Receive(feed, cancel)                                  // ends with the connection
 	go conns.Watch(ctx, over.Conn, func() { cancel(sockets.ErrGone) }) // ends with this function
-	if rt.answer == exitStatus {
+	c.exits = rt.answer == exitStatus && !(rt.shownAsItIs && strings.HasPrefix(c.r.UserAgent(), "convox.go/"))
+	if c.exits {
 		// Clients use the last status that they receive, and 0 if the connection breaks before the first one.
 		c.socket.Exit(sockets.ExitUnknown)
 	}
@@ -54,7 +56,7 @@ func (a *API) serveSocket(c *call, rt *route, failed error) error {
 			return nil // the client would take a message for bytes of the other end
 		}
 		fmt.Fprintf(c.socket, "ERROR: %s\n", shapes.UserMessage(failed, c.id))
-		if rt.answer == exitStatus {
+		if c.exits {
 			c.socket.Exit(sockets.ExitUnknown)
 		}
 	}
