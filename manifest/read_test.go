@@ -359,7 +359,7 @@ func TestDataAreFollowedByTheirVersion(t *testing.T) {
 	}{
 		{"postgres", "postgres:16.2", "postgres:16.4", true},
 		{"postgres", "postgres:16", "postgres:17", false},
-		{"mysql", "mysql:8.0", "mysql:9.1", true},
+		{"mysql", "mysql:8.4", "mysql:9.1", true},
 		{"mysql", "mysql:9.1", "mysql:8.0", false},
 		{"postgres", "own/pg@sha256:16aa", "own/pg@sha256:9bcc", true}, // without a tag, the versions are unknown
 		{"postgres", "registry.test:5000/pg", "registry.test:6000/pg", true},

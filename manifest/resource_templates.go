@@ -29,8 +29,11 @@ type resourceTemplate struct {
 	readsOldData bool   // a new major version can read the data of the previous one
 	data         string // data directory, "" for none
 	// env and command receive the password, and command also the memory in MiB. An empty command keeps the image's.
+	// Their results must never change, or the next deployment would restart the database. New defaults belong in Tune.
 	env     func(password string) map[string]string
 	command func(password string, memory int64) []string
+	// setting adds one of the option settings to the command; nil if the type has none.
+	setting func(command []string, name, value string) []string
 	memory  api.Bytes // default
 	tools   tools.Tools
 }
@@ -69,7 +72,7 @@ func postgres(image, version string) resourceTemplate {
 			return map[string]string{"POSTGRES_USER": "app", "POSTGRES_PASSWORD": password,
 				"POSTGRES_DB": "app", "PGDATA": postgresData}
 		},
-		tools: tools.Postgres(),
+		tools: tools.Postgres(), setting: postgresSetting,
 	}
 }
 
@@ -86,7 +89,7 @@ func mysql(image, version, prefix string) resourceTemplate {
 		// Health checks open connections without logging in. By default the server blocks a host after a hundred of
 		// them.
 		command: func(string, int64) []string { return []string{"--max-connect-errors=4294967295"} },
-		tools:   tools.MySQL(prefix),
+		tools:   tools.MySQL(prefix), setting: mysqlSetting,
 	}
 }
 
@@ -98,7 +101,7 @@ func redis(image, version, program string) resourceTemplate {
 		image: image, version: version, scheme: "redis", port: 6379, readsOldData: true, name: "0", memory: 128 * api.MiB,
 		data:  "/data",
 		env:   func(password string) map[string]string { return map[string]string{"REDISCLI_AUTH": password} },
-		tools: tools.Redis(program, client),
+		tools: tools.Redis(program, client), setting: redisSetting,
 		command: func(password string, memory int64) []string {
 			return []string{program, "--appendonly", "yes", "--maxmemory", fmt.Sprintf("%dmb", max(1, memory*3/5)),
 				"--requirepass", password}
@@ -123,7 +126,7 @@ func (b resourceTemplate) url(host, password string) string {
 const resourceCPU = 100
 
 // resourceOptions are the options of resources that the rack runs.
-var resourceOptions = []string{"backups", "cpu", "mem", "storage", "version"}
+var resourceOptions = []string{"backups", "cpu", "mem", "settings", "storage", "version"}
 
 // addResourceService creates the service that runs a resource. It belongs to the app, not to a release: releases that
 // describe it in the same way share its process.
@@ -160,6 +163,7 @@ func (l *loader) addResourceService(r *Resource) {
 	if b.command != nil {
 		s.Command = b.command(password, memory)
 	}
+	s.Command = l.withSettings(r, b, s.Command)
 	s.Spec.Environment = sortedKeys(s.Env)
 	r.URL, r.Service = b.url(string(name), password), &s
 }
@@ -215,30 +219,4 @@ func (l *loader) checkOptions(r *Resource) {
 			l.NotActing(f.Value.Path)
 		}
 	}
-}
-
-// major returns the number at the start of a version, 0 for none.
-func major(version string) int {
-	digits := version[:len(version)-len(strings.TrimLeft(version, "0123456789"))]
-	n, _ := strconv.Atoi(digits) // "" is 0
-	return n
-}
-
-// Follows reports whether the resource next can use the data of before.
-func Follows(next, before *api.ServiceSpec) bool {
-	from, to := major(tag(before.Image)), major(tag(next.Image))
-	switch {
-	case next.Resource != before.Resource:
-		return false
-	case from == 0 || to == 0 || from == to: // unknown versions are accepted
-		return true
-	}
-	return to > from && resourceTemplates[next.Resource].readsOldData
-}
-
-// tag returns the tag of an image, "" for none. A digest or the port of a registry is not a tag.
-func tag(image string) string {
-	image, _, _ = strings.Cut(image, "@")
-	_, tag, _ := strings.Cut(image[strings.LastIndexByte(image, '/')+1:], ":")
-	return tag
 }

@@ -42,6 +42,9 @@ func Types() (all []Type) {
 				Option{"backups", strconv.Itoa(api.BackupsDefault), "how many backups to keep; 0 for none"},
 				Option{"storage", "", "disk space to reserve for the data, in GB"})
 		}
+		if b.setting != nil {
+			t.Options = append(t.Options, Option{"settings", "", "settings of the server, as NAME=VALUE with spaces between"})
+		}
 		slices.SortFunc(t.Options, func(a, b Option) int { return strings.Compare(a.Name, b.Name) })
 		all = append(all, t)
 	}
@@ -69,6 +72,9 @@ func TypeOf(name string) (Type, error) {
 // plainValue matches the option values that Alone accepts: within quotes, none of these characters is special in YAML.
 var plainValue = pattern.New(`^[A-Za-z0-9][A-Za-z0-9._/:@-]*$`)
 
+// plainSettings matches the values of the option settings that Alone accepts: printable, and without variables.
+var plainSettings = pattern.New(`^[ -#%-~]+$`)
+
 // Alone returns the manifest of an app that consists of one resource, with options of its type. Empty options are left
 // out.
 func Alone(name api.ResourceName, kind string, options map[string]string) (string, error) {
@@ -94,6 +100,8 @@ func Alone(name api.ResourceName, kind string, options map[string]string) (strin
 		case !slices.Contains(known, option):
 			return "", api.Errorf(api.CodeInvalid, "a resource of type %s has no option %s; it has: %s", kind, tree.Short(option),
 				strings.Join(known, ", "))
+		case option == "settings" && plainSettings.MatchString(value):
+			text += fmt.Sprintf("      %s: '%s'\n", option, strings.ReplaceAll(value, "'", "''"))
 		case value != "" && !plainValue.MatchString(value):
 			return "", api.Errorf(api.CodeInvalid, "option %s: %s has characters that are not allowed", option,
 				tree.Quote(value))

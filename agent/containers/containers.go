@@ -146,6 +146,9 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 		Limits: runtime.Limits{CPU: a.Spec.Scale.CPULimit, CPUShares: a.Ask.CPU,
 			Memory: cmp.Or(a.Spec.Scale.MemoryLimit, a.Ask.Memory)},
 	}
+	if a.Spec.Resource != "" { // parallel queries of Postgres keep their tables there
+		s.Limits.ShmSize = s.Limits.Memory
+	}
 	if asked := a.Spec.Privileges(); len(asked) > 0 {
 		if !c.Privileged {
 			return s, api.Errorf(api.CodeDenied,

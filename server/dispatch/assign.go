@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"strings"
@@ -60,9 +61,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		return a, err
 	}
 	a.Spec, a.Image = withShares(v, app, release.ID, *spec), image
-	if a.Spec.Health.Host == "" {
-		a.Spec.Health.Host = ownName(v, p.App, spec)
-	}
+	a.Spec.Health.Host = cmp.Or(a.Spec.Health.Host, ownName(v, p.App, spec))
 	if service, ok := v.Service(p.Key()); ok && p.Kind == api.KindService {
 		a.Spec.Scale = service.Override.Apply(a.Spec.Scale)
 	}
@@ -94,6 +93,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 			a.Spec.Grace = verifyGrace
 		}
 	}
+	tune(&a, mine.Command)
 	err = addGeneration(v, p, &a)
 	return a, err
 }

@@ -50,23 +50,7 @@ func (r *Registry) Archive(ctx context.Context, repo string, images []TaggedImag
 }
 
 func (a *Archive) add(ctx context.Context, image TaggedImage) (archiveEntry, error) {
-	if err := a.registry.Replicate(ctx, a.repo, image.Digest); err != nil {
-		return archiveEntry{}, err
-	}
-	manifest, err := a.registry.localManifest(ctx, a.repo, digest.Digest(image.Digest))
-	if err != nil {
-		return archiveEntry{}, fmt.Errorf("read the manifest: %w", err)
-	}
-	if kind, _, err := manifest.Payload(); err == nil && isIndex(kind) { // an archive supports only one platform
-		of, err := ofThisMachine(manifest.References())
-		if err != nil {
-			return archiveEntry{}, err
-		}
-		if manifest, err = a.registry.localManifest(ctx, a.repo, of.Digest); err != nil {
-			return archiveEntry{}, fmt.Errorf("read the manifest: %w", err)
-		}
-	}
-	config, layers, err := partsOf(manifest)
+	config, layers, err := a.registry.parts(ctx, a.repo, image.Digest)
 	if err != nil {
 		return archiveEntry{}, err
 	}
@@ -80,6 +64,29 @@ func (a *Archive) add(ctx context.Context, image TaggedImage) (archiveEntry, err
 		entry.Layers = append(entry.Layers, blobName(layer))
 	}
 	return entry, nil
+}
+
+// parts returns the configuration and layers of an image, for the platform of this machine if it has several.
+func (r *Registry) parts(
+	ctx context.Context, repo, dgst string,
+) (config imagespec.Descriptor, layers []imagespec.Descriptor, err error) {
+	if err := r.Replicate(ctx, repo, dgst); err != nil {
+		return config, nil, err
+	}
+	manifest, err := r.localManifest(ctx, repo, digest.Digest(dgst))
+	if err != nil {
+		return config, nil, fmt.Errorf("read the manifest: %w", err)
+	}
+	if kind, _, err := manifest.Payload(); err == nil && isIndex(kind) { // an archive supports only one platform
+		of, err := ofThisMachine(manifest.References())
+		if err != nil {
+			return config, nil, err
+		}
+		if manifest, err = r.localManifest(ctx, repo, of.Digest); err != nil {
+			return config, nil, fmt.Errorf("read the manifest: %w", err)
+		}
+	}
+	return partsOf(manifest)
 }
 
 // partsOf returns the configuration and layers in the manifest of one image.

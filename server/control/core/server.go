@@ -121,6 +121,8 @@ type Config struct {
 	SpreadImage func(ctx context.Context, app api.AppName, digest string) error
 	// Images is the registry of the rack, or nil if there is none.
 	Images Images
+	// ImageEnv returns the variables that an image in the registry sets. It may be nil.
+	ImageEnv func(ctx context.Context, repo, digest string) ([]string, error)
 	// Loads returns the recently measured load of processes. It may be nil.
 	Loads func() map[api.ProcessID]api.Load
 	// Balancers returns what routers reported last about their TCP and UDP ports. It may be nil.

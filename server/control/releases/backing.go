@@ -81,25 +81,6 @@ func pinResourceImages(
 	return images
 }
 
-// checkMajors refuses to deploy services that would start a database on the data of another major version.
-func checkMajors(v *state.View, app api.AppName, services []api.ServiceSpec) error {
-	for i := range services {
-		spec := &services[i]
-		if len(spec.Volumes) == 0 || spec.Resource == "" {
-			continue
-		}
-		_, then := LastDeployed(v, app, spec.Name)
-		if then == nil || manifest.Follows(spec, then) ||
-			len(v.VolumesOf(api.ServiceKey{App: app, Service: spec.Name})) == 0 {
-			continue
-		}
-		return api.Errorf(api.CodeConflict,
-			"%s has data of %s, which %s may not be able to read; nothing was deployed: keep the version, or add a resource with another name and copy the data there: slipway resources copy",
-			spec.Name, then.Image, spec.Image)
-	}
-	return nil
-}
-
 // resourcesFormat is the first format that supports resources. Older servers cannot read their services.
 const resourcesFormat = 3
 

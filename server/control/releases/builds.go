@@ -85,7 +85,7 @@ func (s Releases) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*p
 		if err := s.checkHosts(ctx, v, a.Name, build.Services); err != nil {
 			return nil, pb.Error(err)
 		}
-		if err := checkMajors(v, a.Name, build.Services); err != nil {
+		if err := s.checkVersions(ctx, v, a.Name, build.Services, nil); err != nil {
 			return nil, pb.Error(err)
 		}
 		if err := checkPrivileges(v, build.Services); err != nil {

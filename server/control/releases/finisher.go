@@ -110,6 +110,9 @@ func (s Releases) finish(ctx context.Context, b *api.Build, images map[api.Servi
 	}
 	images = pinResourceImages(s.Cfg.Store.View(), b, images)
 	release, err := s.buildRelease(b, images, base)
+	if err == nil && b.Options.Promote {
+		err = s.checkVersions(ctx, s.Cfg.Store.View(), b.App, release.Services, images)
+	}
 	if err == nil {
 		end := state.EndBuild{Build: b.ID, Images: images, Release: release, Base: &base.ID,
 			Deployment: s.buildDeployment(b, release)}

@@ -126,7 +126,7 @@ func (s Releases) deploy(
 	if err := s.checkHosts(ctx, v, release.App, release.Services); err != nil {
 		return nil, err
 	}
-	if err := checkMajors(v, release.App, release.Services); err != nil {
+	if err := s.checkVersions(ctx, v, release.App, release.Services, releaseImages(v, release)); err != nil {
 		return nil, err
 	}
 	if _, err := s.Propose(ctx, req, step, cmd); err != nil {

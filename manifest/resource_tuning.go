@@ -1,0 +1,103 @@
+package manifest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/pattern"
+	"slipway/manifest/internal/tree"
+)
+
+// Tune returns the command with which a resource starts in so much memory, and variables to add to its own. The rack
+// calls it for each start, and no release has the result. So new defaults restart nothing, and act at the next start.
+// The settings of the manifest come last in the command, and win.
+func Tune(spec *api.ServiceSpec, command []string, memory api.Bytes) (tuned []string, env map[string]string) {
+	mib := int64(memory / api.MiB)
+	if !officialImages.MatchString(spec.Image) { // others may have a command and settings of their own
+		return command, nil
+	}
+	switch spec.Resource {
+	case "postgres", "postgis":
+		if mib >= 256 && mib <= 512 { // the default of 128 MB suits them
+			return command, nil
+		}
+		flags := []string{"postgres", "-c", fmt.Sprintf("shared_buffers=%dMB", max(1, mib/4))}
+		return slices.Concat(flags, command[min(1, len(command)):]), nil
+	case "mariadb":
+		env = map[string]string{"MARIADB_AUTO_UPGRADE": "1"}
+		fallthrough
+	case "mysql":
+		return slices.Concat(mysqlFlags(mib), command), env
+	}
+	return command, nil
+}
+
+// officialImages matches the official images of SQL databases and those that only add an extension, in any registry.
+var officialImages = pattern.New(
+	`^([^/]+[.:][^/]+/)?((docker/)?(library/)?(postgres|mysql|mariadb)|postgis/postgis|pgvector/pgvector)([:@].*)?$`)
+
+// mysqlFlags sizes MySQL and MariaDB. A server ignores flags with "loose" that it does not know.
+func mysqlFlags(mib int64) []string {
+	const chunk = 128 // larger buffer pools are rounded up to a multiple of it
+	flags := []string{
+		"--innodb-log-buffer-size=16M", fmt.Sprintf("--loose-temptable-max-ram=%dM", max(2, mib/8)),
+		// Without this, only root may create triggers and functions while there is a binary log.
+		"--loose-log-bin-trust-function-creators=1", "--loose-binlog-expire-logs-seconds=86400",
+	}
+	if mib < 1024 { // the performance schema of MySQL takes more than 200 MiB
+		pool := min(chunk, max(8, mib/4))
+		return append(flags, "--performance-schema=OFF", fmt.Sprintf("--innodb-buffer-pool-size=%dM", pool))
+	}
+	pool := (mib - 512) * 2 / 3 / chunk * chunk
+	if pool > 1024 { // up to eight instances, each a multiple of the chunk
+		pool = pool / 1024 * 1024
+	}
+	return append(flags, fmt.Sprintf("--innodb-buffer-pool-size=%dM", pool))
+}
+
+// setting matches one of the option settings, such as work_mem=64MB. A value with spaces is in single quotes.
+var setting = pattern.New(`^([a-zA-Z][\w.-]*)=(?:'([^']*)'|([^\s']*))(?:\s+|$)`)
+
+// rackSettings are those that the rack relies on to find a server and its data.
+var rackSettings = []string{
+	"appendonly", "bind", "bind_address", "config_file", "data_directory", "datadir", "dir", "listen_addresses", "port",
+	"requirepass", "skip_networking", "socket",
+}
+
+// withSettings adds the option settings of a resource to its command.
+func (l *loader) withSettings(r *Resource, b resourceTemplate, command []string) []string {
+	at, called := r.node.Get("options", "settings"), tree.Short(string(r.Name))
+	for rest := strings.TrimSpace(r.Options["settings"]); rest != ""; {
+		m := setting.FindStringSubmatch(rest)
+		switch {
+		case b.setting == nil:
+			l.Problem(at, "resource %s: a %s has no settings", called, r.Type)
+			return command
+		case m == nil:
+			l.Problem(at, "resource %s: the setting %s is not NAME=VALUE", called, tree.Short(rest)).
+				Hint("separate settings by spaces, and put a value with spaces in single quotes")
+			return command
+		case slices.Contains(rackSettings, strings.ReplaceAll(strings.ToLower(m[1]), "-", "_")):
+			l.Problem(at, "resource %s: the rack chooses the setting %s", called, m[1]).Hint("remove it")
+		}
+		command, rest = b.setting(command, m[1], m[2]+m[3]), rest[len(m[0]):]
+	}
+	return command
+}
+
+func postgresSetting(command []string, name, value string) []string {
+	if len(command) == 0 {
+		command = []string{"postgres"}
+	}
+	return append(command, "-c", name+"="+value)
+}
+
+func mysqlSetting(command []string, name, value string) []string {
+	return append(command, "--"+name+"="+value)
+}
+
+func redisSetting(command []string, name, value string) []string {
+	return append(command, "--"+name, value)
+}
