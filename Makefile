@@ -10,7 +10,7 @@ LDFLAGS  = -s -w -X main.version=$(VERSION)
 export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
-.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties sim chaos soak edge ramp init vm engine arm64 mutants generate fmt deb
+.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init vm engine arm64 mutants generate fmt deb
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/operate.md)
@@ -130,6 +130,10 @@ lint:
 ## properties: the packages with property tests, on ten times as many cases, all new; a failure says how to repeat it
 properties:
 	RAPID_CHECKS=1000 $(GO) test -count=1 -short -timeout 60m $$(git grep -l pgregory.net/rapid '*_test.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
+
+## schemas: 200 generated schemas in Postgres; a backup is proved if and only if its restore gives an equal dump
+schemas: node
+	$(GO) test -count=1 -timeout 60m -parallel $(TOGETHER) -v -run TestSchemas ./e2e/databases -args -schemas 200
 
 ## sim: the control plane in virtual time, under faults
 sim:

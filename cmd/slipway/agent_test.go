@@ -391,7 +391,7 @@ func (s *fakeStream) command(words []string, open *pb.Open) int {
 
 // database simulates the tools of postgres: an export writes a dump, and an import refuses one without its end.
 func (s *fakeStream) database(script string) int {
-	if strings.Contains(script, "exec pg_dump") {
+	if strings.Contains(script, "exec pg_dump") || strings.Contains(script, "backup_database") {
 		s.send(&pb.Frame{Kind: &pb.Frame_Stdout{Stdout: []byte("-- PostgreSQL database dump\n-- PostgreSQL database dump complete\n")}})
 		return 0
 	}

@@ -101,7 +101,7 @@ func postgres(ctx context.Context, p *fake.Process, env map[string]string, scrip
 	switch {
 	case strings.Contains(script, "read -r line"):
 		return between(ctx, p, script)
-	case strings.Contains(script, "exec pg_dump"):
+	case strings.Contains(script, "exec pg_dump"), strings.Contains(script, "backup_database"):
 		fmt.Fprintf(p.Stdout, "dump of %s at %s\n", env["POSTGRES_DB"], env["PGHOST"])
 		select {
 		case <-ctx.Done():

@@ -160,6 +160,11 @@ var Mutants = []Mutant{
 		"return l.App == a.Name && l.Created.Equal(a.Created)", "return l.App == a.Name",
 		Finder{"./raftstore/state", "^TestTokensFollowApps$", ""}},
 
+	// Backups.
+	{"prove a backup that did not load", "server/backups/prove.go", "rehearse(b, source, sh, nil); err != nil {",
+		"rehearse(b, source, sh, nil); err != nil && b.Type == \"\" {",
+		Finder{"./server/backups", "^TestOnlyWhatWasComparedIsProved$", ""}},
+
 	// The agent.
 	{"ignore the stop", "agent/next.go", "case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != \"\":",
 		"case l.Unwanted || l.StopReason != \"\":", scenario("TestRollingDeployKeepsTheMinimum")},

@@ -64,27 +64,6 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// TestCompare: a restored backup must have all rows of each table, except for tables that changed while the dump was
-// made.
-func TestCompare(t *testing.T) {
-	had := unchanged(rows{"a": 1, "b": 2, "busy": 3, "dropped": 1}, rows{"a": 1, "b": 2, "busy": 4, "new": 1})
-	for _, c := range []struct {
-		found  rows
-		status api.BackupStatus
-		said   string
-	}{
-		{rows{"a": 1, "b": 2}, api.BackupProved, ""},
-		{rows{"a": 1, "b": 2, "busy": 4}, api.BackupProved, "1 tables changed while"},
-		{rows{"a": 1, "b": 1}, api.BackupDamaged, "b had 2 rows, and has 1"},
-		{rows{"a": 1}, api.BackupDamaged, "b had 2 rows, and has 0"},
-	} {
-		b := api.Backup{Status: api.BackupProved}
-		if compare(&b, had, c.found); b.Status != c.status || !strings.Contains(b.Message, c.said) || c.said == "" && b.Message != "" {
-			t.Errorf("%v: %s %q", c.found, b.Status, b.Message)
-		}
-	}
-}
-
 // TestQuotaReader: a backup may use at most half of the free disk space, because the state of the rack is on the same
 // disk.
 func TestQuotaReader(t *testing.T) {

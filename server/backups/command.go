@@ -29,6 +29,9 @@ func (r *commandError) Error() string {
 	return r.stderr
 }
 
+// ExitCode implements exitError.
+func (r *commandError) ExitCode() int { return int(r.code) }
+
 // shell runs a script in a process. The script reads in and writes to out; either may be nil. If in cannot be read,
 // the script is stopped before it sees the end of its input.
 func (r *Runner) shell(ctx context.Context, p *api.Process, script string, in io.Reader, out io.Writer) error {
@@ -99,13 +102,18 @@ func send(stream Stream, r io.Reader) error {
 }
 
 // countRows runs a script that writes a line for each table, and returns the numbers of rows.
-func (r *Runner) countRows(ctx context.Context, p *api.Process, script string, in io.Reader) (rows, error) {
+func (r *Runner) countRows(ctx context.Context, p *api.Process, script string) (rows, error) {
 	var out bytes.Buffer
-	if err := r.shell(ctx, p, script, in, &out); err != nil {
+	if err := r.shell(ctx, p, script, nil, &out); err != nil {
 		return nil, err
 	}
+	return parseRows(out.String()), nil
+}
+
+// parseRows reads the lines of Tools.Count.
+func parseRows(out string) rows {
 	all := rows{}
-	for line := range strings.Lines(out.String()) {
+	for line := range strings.Lines(out) {
 		line = strings.TrimSpace(line)
 		at := strings.LastIndexByte(line, '|')
 		n, err := strconv.ParseInt(line[at+1:], 10, 64)
@@ -114,5 +122,5 @@ func (r *Runner) countRows(ctx context.Context, p *api.Process, script string, i
 		}
 		all[line[:at]] = n
 	}
-	return all, nil
+	return all
 }

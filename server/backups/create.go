@@ -30,8 +30,7 @@ func (r *Runner) create(ctx context.Context, b *api.Backup) error {
 	if err != nil {
 		return err
 	}
-	tools := manifest.ToolsOf(b.Type)
-	before, err := r.countRows(ctx, p, tools.Count, nil)
+	script, count, err := r.method(ctx, p, b.Type)
 	if err != nil {
 		return fmt.Errorf("count what %s has: %w", b.Resource, err)
 	}
@@ -50,11 +49,8 @@ func (r *Runner) create(ctx context.Context, b *api.Backup) error {
 		defer close(written)
 		in.CloseWithError(write(in, key.Recipient(), func(w io.Writer) error {
 			dumped.w = w
-			return r.shell(ctx, p, tools.Export, nil, dumped)
-		}, func() (rows, error) {
-			after, err := r.countRows(ctx, p, tools.Count, nil)
-			return unchanged(before, after), err
-		}))
+			return r.shell(ctx, p, script, nil, dumped)
+		}, count))
 	}()
 	b.Digest, b.Size, err = r.cfg.Objects.Put(ctx, &quotaReader{r: archive, left: free / 2, free: free}, 1<<62)
 	archive.CloseWithError(errors.Join(err, io.ErrClosedPipe))
@@ -67,6 +63,23 @@ func (r *Runner) create(ctx context.Context, b *api.Backup) error {
 		r.cfg.Log.Warn("backup not on most servers yet", "backup", b.ID, "err", err)
 	}
 	return r.cfg.Secrets.SealBackup(b, key.String())
+}
+
+// method returns the script that dumps a resource, and the function for the row counts at the end of the archive. Only
+// older servers read these, and they cannot load a whole server. So until the rack has a format that keeps them out,
+// backups are as those servers make them.
+func (r *Runner) method(
+	ctx context.Context, p *api.Process, kind string,
+) (script string, count func() (rows, error), err error) {
+	tools := manifest.ToolsOf(kind)
+	if r.cfg.Store.View().Format() >= state.FormatVolumes {
+		return tools.Backup, func() (rows, error) { return rows{}, nil }, nil
+	}
+	before, err := r.countRows(ctx, p, tools.Count)
+	return tools.Export, func() (rows, error) {
+		after, err := r.countRows(ctx, p, tools.Count)
+		return unchanged(before, after), err
+	}, err
 }
 
 // counter counts the bytes that are written through it.

@@ -2,11 +2,11 @@
 //
 // A backup is a compressed and encrypted dump. Its archive is one of the objects that every server keeps (package
 // objects). The archive is an age stream with its own key, which is sealed in the state. It contains two gzip members:
-// the dump, and the row counts of the tables as JSON. So a backup can be verified again at any time.
+// the dump, and row counts as JSON, which only older servers use.
 //
 // To verify a backup, the dump is loaded into a separate process, which has the image and the settings of the resource
-// but neither its data nor its name. Then the same tables must have the same number of rows. What the app wrote during
-// the dump cannot be compared. So only those tables count that had as many rows before the dump as after it.
+// but neither its data nor its name. That database is dumped again, and the second dump must have everything that the
+// first has. Rejected: counting rows in the live database, which races with the app and sees nothing but rows.
 //
 // If the rack has a bucket of an S3-compatible service, every archive is stored there too. It counts only after it was
 // read back. It is read from there if no server has it. When the state forgets a backup, it records the archive as a
@@ -16,5 +16,5 @@
 // it down. Only then does the state switch to that generation. If the leader changes before, the restore fails.
 //
 // Runner is the only loop, and runs on the leader. It has no state of its own: a new leader starts unfinished backups
-// again. Memory use does not depend on the size of a database.
+// again. Memory use does not depend on the number of rows.
 package backups

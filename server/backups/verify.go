@@ -2,17 +2,13 @@ package backups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"time"
 
 	"filippo.io/age"
 
 	"slipway/api"
-	"slipway/manifest"
 	"slipway/raftstore/state"
 )
 
@@ -32,47 +28,12 @@ func (r *Runner) verify(ctx context.Context, b *api.Backup) {
 		return
 	}
 	defer r.stop(ctx, p.ID)
-	var found rows
-	had, err := r.read(ctx, b, func(dump io.Reader) (err error) {
-		found, err = r.countRows(ctx, p, manifest.ToolsOf(b.Type).Try, dump)
+	Prove(b, func(use func(io.Reader) error) error {
+		_, err := r.read(ctx, b, use)
 		return err
-	})
-	_, broken := errors.AsType[damagedError](err)
-	_, said := errors.AsType[*commandError](err)
-	now, _ := r.cfg.Store.View().Process(p.ID)
-	switch {
-	case broken:
-		b.Status, b.Message = api.BackupDamaged, err.Error()
-	case err != nil && now != nil && !now.Live():
-		b.Status, b.Message = api.BackupUntried,
-			fmt.Sprintf("the process that was to load it ended: %s", now.Observed.Message)
-	case said:
-		b.Status, b.Message = api.BackupDamaged, fmt.Sprintf("it cannot be loaded: %s", err)
-	case err != nil:
-		b.Status, b.Message = api.BackupUntried, err.Error()
-	default:
-		b.Status = api.BackupProved
-		compare(b, had, found)
-	}
-}
-
-// compare compares the loaded tables with those that the database had.
-func compare(b *api.Backup, had, found rows) {
-	for _, table := range slices.Sorted(maps.Keys(had)) {
-		n, there := found[table]
-		if !there && had[table] == 0 { // Redis does not list a database without keys
-			continue
-		}
-		if !there || n != had[table] {
-			b.Status, b.Message = api.BackupDamaged,
-				fmt.Sprintf("%s had %d rows, and has %d after the backup was loaded", table, had[table], n)
-			return
-		}
-		b.Tables++
-		b.Rows += n
-	}
-	if len(found) > b.Tables {
-		b.Message = fmt.Sprintf("%d tables changed while it was made, and were not compared", len(found)-b.Tables)
+	}, func(script string, in io.Reader, out io.Writer) error { return r.shell(ctx, p, script, in, out) })
+	if now, _ := r.cfg.Store.View().Process(p.ID); b.Status == api.BackupUntried && now != nil && !now.Live() {
+		b.Message = "the process that was to load it ended: " + now.Observed.Message
 	}
 }
 

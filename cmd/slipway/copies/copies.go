@@ -211,12 +211,31 @@ func (s CLI) copyData(ctx context.Context, rack *client.Client, origin, app api.
 	return nil
 }
 
+// dumpWhole writes all databases of a resource in the rack, with their roles; of one elsewhere only the app's.
+func dumpWhole(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName, w io.Writer) error {
+	r, err := rack.Resource(ctx, app, name)
+	if err != nil {
+		return err
+	}
+	if r.Process == "" {
+		return rack.Export(ctx, app, name, w)
+	}
+	var said bytes.Buffer
+	backup := client.Exec{Process: r.Process, Command: []string{"sh", "-c", manifest.ToolsOf(r.Type).Backup}}
+	code, err := rack.Exec(ctx, app, backup, client.Streams{Out: w, Err: &said})
+	if err == nil && code != 0 {
+		err = api.Errorf(api.CodeInternal, "the dump of %s of app %s ended with code %d: %s", name, app, code,
+			bytes.TrimSpace(said.Bytes()))
+	}
+	return err
+}
+
 // replaceData loads a dump of the origin into a database of the copy.
 func replaceData(ctx context.Context, rack *client.Client, origin, app api.AppName, r *api.ResourceInfo) error {
 	tools := manifest.ToolsOf(r.Type)
 	dump, w := io.Pipe()
 	defer dump.Close() // ends the export
-	go func() { w.CloseWithError(rack.Export(ctx, origin, r.Name, w)) }()
+	go func() { w.CloseWithError(dumpWhole(ctx, rack, origin, r.Name, w)) }()
 	var said bytes.Buffer
 	code, err := rack.Exec(ctx, app, client.Exec{Process: r.Process, Command: []string{"sh", "-c",
 		tools.Ready + "\n" + tools.Replace}}, client.Streams{In: dump, Err: &said})

@@ -1,0 +1,42 @@
+package tools
+
+// Redis returns the tools of Redis and Valkey, whose programs have different names. They load a dump with a second
+// server on another port, because a server reads a dump only when it starts. The real server then replicates from it.
+// Keys with an expiry are not counted.
+func Redis(server, client string) Tools {
+	count := func(at string) string {
+		return `keyspace=$(` + client + at + ` info keyspace) || exit 1
+case $keyspace in '# Keyspace'*) ;; *) echo "$keyspace" >&2; exit 1 ;; esac
+echo "$keyspace" | tr -d '\r' | while IFS=:=, read -r db _ keys _ expires _; do case $db in db*) echo "$db|$((keys - expires))" ;; esac; done
+`
+	}
+	ready, export := awaitServer(client+" ping | grep PONG"), "exec "+client+" --rdb -"
+	load := ready + "server=" + server + " client=" + client + "\n" + script("common.sh", "redis_load.sh")
+	follow := client + ` replicaof "$from" "${port:-6390}" >/dev/null || exit 1
+n=0
+until ` + client + ` info replication | grep -q 'master_link_status:up' && ` + client + ` info persistence | grep -q 'aof_rewrite_in_progress:0'; do
+	n=$((n + 1))
+	test $n -lt 600 || { ` + client + ` replicaof no one >/dev/null; echo 'the data did not arrive within 10 minutes' >&2; exit 1; }
+	sleep 1
+done
+` + client + " replicaof no one >/dev/null"
+	return Tools{
+		Console: "exec " + client + ` ${RESOURCE_HOST:+-h "$RESOURCE_HOST" -p "$RESOURCE_PORT"} $RESOURCE_TLS`,
+		Export:  export, Backup: export, Count: count(""),
+		Connections: `n=$(` + client +
+			` info clients | tr -d '\r' | sed -n 's/^connected_clients://p') && echo "$((n - 1)) $(` + client +
+			` config get maxclients | tail -n 1)"`,
+		Try: load + count(" -p 6390"), Rehearse: load + count(" -p 6390") + `echo "dump|$lasting"`,
+		Serve: load, Ready: ready, Follow: follow,
+		// If the caller leaves, the part in brackets goes on. Otherwise the server would stay a replica.
+		Copy: `read -r from port password || exit 1
+if test -n "$keep" && ` + client + ` info keyspace | grep -q '^db'; then
+	echo 'it has data already; nothing was copied: to delete them, type FLUSHALL in its console' >&2; exit 1
+fi
+(
+	trap "echo 'config set masterauth \"\"' | ` + client + ` >/dev/null" EXIT
+	echo "config set masterauth $password" | ` + client + ` >/dev/null
+	` + follow + `
+) & wait $!`,
+	}
+}

@@ -1,0 +1,199 @@
+# load DATABASE COMMAND runs the SQL that a command writes. The client cannot tell whether its input is complete, so the
+# last statement is written only if the command has succeeded, and must have been run. It returns 65 if the server
+# refused the SQL for another reason than its own lack of disk or memory, or its end.
+load() {
+	into=$1
+	shift
+	said=$({ "$@" && printf '\n;\nDELIMITER ;\nSELECT "slipway: loaded";\n' | tr '"' "'"; } |
+		{ ask --max-allowed-packet=1G --comments "$into" 2>&1; echo "$?"; } | tail -n 8 | cut -c 1-400)
+	case $said in *'slipway: loaded
+0') return 0 ;; esac
+	said=$(printf '%s\n' "$said" | sed -n '/^ERROR/,$p' | sed '$d')
+	printf '%s\n' "${said:-the dump was not read to its end}" >&2
+	case ${said#ERROR } in
+	'' | 2[0-9][0-9][0-9]' '* | [35]' '* | 102[16]' '* | 103[078]' '* | 104[01]' '* | 1053' '* | 1114' '* | 1180' '* | 1317' '* | 1927' '* | 3675' '*) return 1 ;;
+	*'No space left'* | *'rrno: 28'* | *'rror 28'*) return 1 ;;
+	esac
+	return 65
+}
+
+# pattern and replacement write a text for the two sides of the command s of sed.
+pattern() { printf '%s\n' "$1" | sed 's/[][\\/.*^$]/\\&/g'; }
+replacement() { printf '%s\n' "$1" | sed 's/[\\/&]/\\&/g'; }
+
+# Views, routines, triggers and events run as their definer. Lines with data begin with other letters than theirs.
+definer='^\([CREATOPL*/! 0-9]*\(ALGORITHM=[A-Z]* \)\{0,1\}\)DEFINER='
+me=$(replacement "$(quoted "$user")@\`%\`")
+
+# adapt writes the commands of sed that make a dump of another server fit this one. What belongs to an unknown account
+# goes to the user of the resource. Elsewhere everything does: that user may create nothing for others.
+adapt() {
+	to=
+	if test -z "$RESOURCE_HOST"; then
+		known=$(ask -e "SELECT CONCAT('\`', user, '\`@\`', host, '\`') FROM mysql.user") || return 1
+		pattern "$known" | while IFS= read -r account; do printf '/%s%s/b\n' "$(printf %s "$definer" | sed 's,/,\\/,')" "$account"; done
+		to="DEFINER=$me"
+	fi
+	printf 's/%s`[^`]*`\\(@`[^`]*`\\)*/\\1%s/\n' "$(printf %s "$definer" | sed 's,/,\\/,')" "$to"
+	test -z "$source" || printf '%s\n' '/^USE [^ ]*;[[:space:]]*$/s/.*//' '/^CREATE DATABASE .*;[[:space:]]*$/s/.*//' \
+		'/^\(\/\*![0-9]* \)\{0,1\}DROP DATABASE .*;[[:space:]]*$/s/.*//'
+	printf 's/^ALTER DATABASE `%s` /ALTER DATABASE /\n' "$(pattern "${source:-$db}")"
+}
+
+# examine sets $source if the dump is of one database and names it, and $used to all that it names.
+examine() {
+	used=$(sed -n 's/^USE `\{0,1\}\([^`; ]*\)`\{0,1\};[[:space:]]*$/\1/p' "$f") || fail 'the dump cannot be read'
+	used=$(printf '%s\n' "$used" | sort -u) source=
+	! printf '%s\n' "$used" | grep -qx mysql ||
+		refuse 'the dump would replace the accounts of this server; dump it without the database mysql; nothing was imported'
+	case $used in *'
+'*) ;; *) ! begins '^-- .* dump' || source=$used ;; esac
+	adapt >"$work/adapt" || fail 'the accounts cannot be listed; nothing was changed'
+}
+adapted() { sed -f "$work/adapt" "$f"; }
+
+# renamed PART writes a part of a backup with the names that the app's database and its user have here.
+renamed() {
+	was=$(pattern "$(quoted "$(named database | sed 1q)")") is=$(replacement "$(quoted "$db")")
+	{ part "$1" || echo >"$work/failed"; } | sed -e '/^INSERT INTO /b' -e '/^(/b' \
+		-e "s/$(pattern "$(quoted "$(named user)")@\`%\`")/$me/" -e "s/^USE $was;/USE $is;/" \
+		-e "/^CREATE DATABASE /s/$was/$is/" -e "s/^ALTER DATABASE $was /ALTER DATABASE $is /" \
+		-e "/^GRANT /s/ $was\\./ $is./" -e "/^\\/\\*!50001 VIEW /s/$was\\.\\(\`[^\`]*\`\\)/$is.\\1/g" && test ! -e "$work/failed"
+}
+
+# clear writes SQL that drops the databases and accounts of a backup.
+clear() {
+	{ printf '%s\n' "$db"; named database | sed 1d; } | sed 's/`/``/g; s/.*/DROP DATABASE IF EXISTS `&`;/' &&
+		part accounts >"$work/accounts" && sed -n -e "/^CREATE USER IF NOT EXISTS $(pattern "$(quoted "$user")")@/d" \
+		-e 's/^CREATE ROLE IF NOT/DROP ROLE IF/p' \
+		-e "s/^CREATE USER IF NOT EXISTS \\([\`'][^\`']*[\`']@[\`'][^\`']*[\`']\\).*/DROP USER IF EXISTS \\1;/p" "$work/accounts"
+}
+
+# put_server loads a backup of a server. A server keeps the grants for a table that is dropped, and refuses to make
+# them again.
+put_server() {
+	load mysql clear || return
+	test "$(named database | wc -l)" -gt 1 || load mysql echo "CREATE DATABASE $(quoted "$db")" || return
+	load mysql renamed accounts || return
+	if test "$(named database | wc -l)" -gt 1; then load mysql renamed contents; else load "$db" renamed contents; fi || return
+	renamed grants >"$work/grants" || return 1
+	while IFS= read -r grant; do
+		case $grant in --*) continue ;; esac
+		load mysql printf '%s\n' "$grant" 2>"$work/said" && continue
+		code=$?
+		case $said in 'ERROR 1146 '*) ;; *) cat "$work/said" >&2; return $code ;; esac
+	done <"$work/grants"
+}
+
+# Neither server can roll back changes of the schema. So keep dumps what there is, and back loads it after a failure.
+# In the rack that dump is in the volume, where it outlives a server that is killed.
+keep() {
+	before=$work/before
+	databases >"$work/had" || exit 1
+	if test -n "$RESOURCE_HOST"; then
+		"$dump" $as $more $everything --add-drop-database --databases "$db" >"$before"
+	else
+		before=$(ask -e 'SELECT @@datadir')slipway-before-$(date -u +%Y%m%d-%H%M%S).sql &&
+			(umask 077 && backup before >"$before.part") && mv "$before.part" "$before" && sync "$before"
+	fi || { rm -f "$before.part"; fail 'what there is cannot be kept meanwhile; nothing was changed'; }
+}
+added() { databases >"$work/now" && { grep -vxF -f "$work/had" "$work/now" || test $? = 1; }; }
+back() {
+	failure=$?
+	if test -n "$RESOURCE_HOST"; then
+		ask <"$before" || fail 'the data of before cannot be loaded again; restore the database where it runs'
+	else
+		{ test -z "$key" || load mysql clear; } && new=$(added) &&
+			printf '%s\n' "$new" | sed '/^$/d; s/`/``/g; s/.*/DROP DATABASE `&`;/' | ask && f=$before && index && put_server ||
+			fail "the data of before cannot be loaded again; they are in $before of the resource"
+	fi
+	rm -f "$before"
+	echo 'the data of before are there again' >&2
+	exit $failure
+}
+
+replace() {
+	test -n "$key" || examine
+	keep
+	if test -n "$key"; then
+		put_server
+	else
+		load information_schema echo "DROP DATABASE $(quoted "$db"); CREATE DATABASE $(quoted "$db")" && load "$db" adapted
+	fi || back
+	rm -f "$before"
+}
+
+# objects DATABASE counts its tables, views, routines and events.
+objects() {
+	ask -e "SET @db = $(literal "$1"); SELECT (SELECT count(*) FROM information_schema.tables WHERE table_schema = @db)
+		+ (SELECT count(*) FROM information_schema.routines WHERE routine_schema = @db)
+		+ (SELECT count(*) FROM information_schema.events WHERE event_schema = @db)" </dev/null
+}
+
+# beside imports into another database, and moves all its tables at once. So the database of the app stays empty even
+# if the server is killed. Tables move only without their triggers, which are made again with views and routines.
+beside() {
+	undo() { ask -e 'DROP DATABASE IF EXISTS slipway_import'; }
+	like="SELECT CONCAT('ALTER DATABASE CHARACTER SET ', @@character_set_database, ' COLLATE ', @@collation_database, ';')"
+	ask -e 'DROP DATABASE IF EXISTS slipway_import; CREATE DATABASE slipway_import' && load slipway_import ask -e "$like" "$db" || exit 1
+	load slipway_import adapted || { code=$?; echo 'nothing was imported' >&2; exit $code; }
+	name="CONCAT('\`', REPLACE(table_name, '\`', '\`\`'), '\`')"
+	tables="FROM information_schema.tables WHERE table_schema = 'slipway_import' AND table_type"
+	views=$(ask -e "SELECT table_name $tables = 'VIEW'") && ask -e "$like" slipway_import >"$work/rest" &&
+		"$dump" $as $more $everything --no-data --no-create-info --skip-opt slipway_import >"$work/routines" || exit 1
+	set --
+	while IFS= read -r view; do test -z "$view" || set -- "$@" "$view"; done <<END
+$views
+END
+	test $# = 0 || "$dump" $as $more --no-data --skip-triggers -- slipway_import "$@" >"$work/views" || exit 1
+	load slipway_import ask -e "SELECT CONCAT('DROP TRIGGER \`', REPLACE(trigger_name, '\`', '\`\`'), '\`;')
+		FROM information_schema.triggers WHERE trigger_schema = 'slipway_import'; SET group_concat_max_len = 1000000000;
+		SELECT CONCAT('RENAME TABLE ', GROUP_CONCAT($name, ' TO ', $(literal "$(quoted "$db")"), '.', $name), ';') $tables <> 'VIEW' HAVING count(*) > 0" ||
+		fail 'nothing was imported'
+	touch "$work/views" && load "$db" sed -e 's/^ALTER DATABASE `slipway_import` /ALTER DATABASE /' -e 's/`slipway_import`\.//g' \
+		"$work/rest" "$work/routines" "$work/views" ||
+		fail 'the tables were imported, but not all views, routines and triggers; drop the tables before you try again'
+}
+
+# A backup of a server is restored if that loses nothing, or if keep has made it. Otherwise its one database is added like
+# any dump.
+import_server() {
+	test -n "$RESOURCE_HOST" || test "$(named purpose)" != before || { replace; exit; }
+	full=
+	while IFS= read -r name; do
+		n=$(objects "$name") || exit 1
+		test "$n" = 0 || full=$name
+	done <<END
+$(printf '%s\n' "$db"; named database | sed 1d)
+END
+	test -n "$RESOURCE_HOST$full" || { replace; exit; }
+	test "$(named database | wc -l)" -le 1 ||
+		fail "the backup has several databases, and needs a resource in the rack without data${full:+; $full has some}; nothing was imported"
+	part contents >"$work/contents" && mv "$work/contents" "$f" || exit 1
+	key=
+}
+
+# stays_inside succeeds if the dump works in a database with any name.
+stays_inside() {
+	test "$used" = "$source" || return 1
+	naming="(^|[^a-z0-9_])$(pattern "$db")\`?\\."
+	test -n "$source" || naming="$naming|(^|;) *(use|grant|(create|drop) (database|schema)) "
+	! grep -avE '^(INSERT INTO `[^`]*` |\()' "$f" | grep -aqiE "$naming"
+}
+
+import() {
+	test -z "$key" || import_server
+	examine
+	n=$(objects "$db") || exit 1
+	if test -z "$RESOURCE_HOST" && test "$n" = 0 && stays_inside; then
+		beside
+		return
+	fi
+	keep
+	load "$db" adapted || back
+	test -n "$RESOURCE_HOST" || { new=$(added) && printf '%s\n' "$new" |
+		sed "/^\$/d; s/\`/\`\`/g; s/[_%]/\\\\&/g; s/.*/GRANT ALL ON \`&\`.* TO $me;/" | ask; } || back
+	rm -f "$before"
+}
+
+receive

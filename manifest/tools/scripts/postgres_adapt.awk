@@ -1,0 +1,95 @@
+# This adapts SQL to the database that it is loaded into. Strings, bodies of functions and rows stay as they are, and
+# each line keeps its number.
+#
+# With nested, the SQL runs in a transaction, so its own transactions become savepoints.
+# With dumped, it is from pg_dump: owners and grants of unknown roles are left out, roles of policies are created, and
+# schemas may exist.
+
+# take moves n bytes from the rest of the line to the output.
+function take(n) { out = out substr(rest, 1, n); rest = substr(rest, n + 1) }
+
+function wrap(before, after) {
+	out = out "DO $slipway$ BEGIN " before " EXECUTE $slipway_sql$"
+	suffix = "$slipway_sql$; " after " END $slipway$;"
+}
+
+function begin_statement(    head) {
+	open = 1; words = ""
+	head = toupper(substr(rest, 1, 80))
+	kind = head ~ /^COPY[ \t]/ ? "copy" : head ~ /^CREATE/ ? "create" : ""
+	if (head ~ /^SET STANDARD_CONFORMING_STRINGS/) escapes = head ~ /OFF/
+	if (atomic) {
+		atomic = head !~ /^END[ \t\r]*(;|$)/
+	} else if (nested && match(head, /^(BEGIN|COMMIT|END|ROLLBACK|START)([ \t]+(WORK|TRANSACTION))?[ \t]*;/)) {
+		out = out (head ~ /^ROLLBACK/ ? "ROLLBACK TO slipway" : "RELEASE slipway; SAVEPOINT slipway")
+		rest = substr(rest, RLENGTH)
+	} else if (dumped && rest ~ /^CREATE SCHEMA / && rest !~ /^CREATE SCHEMA IF /) {
+		take(14); out = out "IF NOT EXISTS "
+	} else if (dumped && rest ~ /^CREATE POLICY /) {
+		wrap("LOOP BEGIN", "EXIT; EXCEPTION WHEN undefined_object THEN IF SQLERRM !~ '^role \"' THEN RAISE; END IF; " \
+			"EXECUTE format('CREATE ROLE %I', substring(SQLERRM FROM '\"(.*)\"')); END; END LOOP;")
+	} else if (dumped && rest ~ /^(GRANT|REVOKE|ALTER DEFAULT PRIVILEGES|SET SESSION AUTHORIZATION|COMMENT ON EXTENSION|ALTER .* OWNER TO) /) {
+		wrap("", "EXCEPTION WHEN undefined_object OR invalid_parameter_value OR insufficient_privilege THEN NULL;")
+	}
+}
+
+function end_statement() {
+	words = toupper(words)
+	if (kind == "copy" && words ~ /FROM[ \t]+STDIN/) rows = 1
+	if (kind == "create" && words ~ /BEGIN[ \t\r]+ATOMIC/ && words !~ /ATOMIC[ \t\r]+END/) atomic = 1
+	out = out suffix; suffix = ""; open = 0
+}
+
+# command takes a command of psql, which has the rest of the line.
+function command() {
+	if (rest ~ /^\\(c|connect)([ \t]|$)/ && nested) {
+		print "line " NR " connects to another database; dump one database, without --create" >"/dev/stderr"
+		exit 1
+	}
+	if (rest ~ /^\\(q|quit)[ \t\r]*$/) { rest = ""; ended = 1 }
+	if (tolower(rest) ~ /^\\copy .*from[ \t]+stdin/) rows = 1
+	if (rest ~ /^\\g/) open = 0
+	take(length(rest))
+}
+
+# quoted takes what is left of a string, a quoted name or a comment.
+function quoted(    n) {
+	if (until == "\\") n = match(rest, /^([^'\\]|\\.|'')*'/) ? RLENGTH : 0
+	else if ((n = index(rest, until)) > 0) n += length(until) - 1
+	if (n) until = ""
+	take(n ? n : length(rest))
+}
+
+# token takes everything up to and with the next sign that changes how the rest is read.
+function token(    sign, before) {
+	if (!match(rest, /[;'"\\]|--|\/\*|\$([A-Za-z_][A-Za-z_0-9]*)?\$/)) { RSTART = length(rest) + 1; RLENGTH = 0 }
+	sign = substr(rest, RSTART, RLENGTH); before = substr(rest, 1, RSTART - 1)
+	if (kind != "") words = words " " before
+	take(RSTART - 1)
+	if (sign == "\\") return command()
+	if (sign == "--") return take(length(rest))
+	take(length(sign))
+	if (sign == ";") end_statement()
+	else if (sign == "/*") until = "*/"
+	else if (sign == "'" && (escapes || before ~ /(^|[^A-Za-z_0-9])[eE]$/)) until = "\\"
+	else if (sign !~ /^\$/ || before !~ /[A-Za-z_0-9]$/) until = sign
+}
+
+ended { next }
+rows { print; if ($0 == "\\." || $0 == "\\.\r") rows = 0; next }
+!open && until == "" && /^INSERT / && !/[$\\]|\/\*|--/ {
+	rest = $0
+	gsub(/'[^']*'|"[^"]*"/, "", rest)
+	if (rest ~ /^[^;'"]*;$/) { print; next }
+}
+{
+	rest = $0; out = ""
+	while (rest != "") {
+		if (until != "") quoted()
+		else if (!open && match(rest, /^[ \t\r]+/)) take(RLENGTH)
+		else if (!open && rest !~ /^(--|\/\*|\\)/) begin_statement()
+		else token()
+	}
+	print out
+}
+END { if (open) print ";" }
