@@ -58,6 +58,10 @@ func TestGitPush(t *testing.T) {
 	for name, test := range map[string]func(repository){
 		"what is live": pushWhatIsLive, "one branch": pushOneBranch, "behind": pushFromBehind, "failure": pushThatFails,
 		"surroundings": pushInOtherSurroundings, "rack": pushToItsRack, "hook": pushToAHook, "moved hook": repairAHook,
+		"sha256": func(r repository) {
+			r.sh(true, "rm -rf .git; git init -qb main --object-format=sha256; save one; slipway git remote; git push slipway main", "is live")
+			r.sh(true, "git push slipway main", "Everything up-to-date")
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCLI(t)

@@ -53,6 +53,43 @@ func TestDeploySaysWhatAWSRefuses(t *testing.T) {
 	})
 }
 
+// TestTroublesOfChangesAtAWS: the list of troubles has a refused change, a full database and a change by somebody else,
+// each until its advice is followed.
+func TestTroublesOfChangesAtAWS(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.must(r.SetAWS(r.ctx, account, awsfake.SecretKey))
+		deploys := func(options string) {
+			succeeded(r, r.deploy("shop", atAWS("db: {type: rds-postgres, options: {"+options+"}}")))
+		}
+		has := func(want, evidence string) {
+			t.Helper()
+			time.Sleep(8 * time.Minute) // virtual: AWS has finished, and was asked for its list
+			all, err := r.Troubles(r.ctx, "shop")
+			got := ""
+			for _, one := range all {
+				got += one.State + ": " + one.Summary
+			}
+			if err != nil || got != want || want != "" && !strings.Contains(all[0].Evidence[0], evidence) {
+				t.Errorf("the troubles are %+v, %v; want %q and %q", all, err, want, evidence)
+			}
+		}
+		deploys("")
+		deploys("parameterGroupName: tunned")
+		has("refused: AWS refuses a change of db", "not changed to parameterGroupName: tunned")
+		deploys("")
+		has("", "")
+		id := r.cloud.Names()[0]
+		r.cloud.SetState(id, "storage-full")
+		has("full: the storage of db is full", "write storage: 22 or more")
+		deploys("storage: 22")
+		has("", "")
+		r.cloud.Set(id, map[string]string{"DBInstanceClass": "db.m6g.large"})
+		has("differs: db is not as the manifest says", "class is db.m6g.large, not db.t3.micro")
+		deploys("storage: 22, class: db.m6g.large")
+		has("", "")
+	})
+}
+
 // TestNewKeysKeepTheNetwork: after the keys were replaced, a new database is in the same network.
 func TestNewKeysKeepTheNetwork(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {

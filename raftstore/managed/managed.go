@@ -45,8 +45,8 @@ type Resource struct {
 // Holder says whom a resource belongs to, for the tags of AWS.
 func (r *Resource) Holder() string { return fmt.Sprintf("%s/%s/%d", r.App, r.Name, r.Born.Unix()) }
 
-// Lost is the state of a resource that somebody has deleted at AWS.
-const Lost = "gone"
+// Lost is the state of a resource that somebody has deleted at AWS. Full is that of a database without free storage.
+const Lost, Full = "gone", "storage-full"
 
 // Has reports whether a resource has a problem already. Only the ID of the request, at the end, may differ.
 func (r *Resource) Has(problem string) bool { return same(r.Problem, problem) }

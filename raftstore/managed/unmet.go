@@ -15,6 +15,13 @@ func (r *Resource) Refused() bool {
 	return r.Phase == managed.Changing && !r.Accepted && r.Problem != ""
 }
 
+// Differs reports whether the problem of a resource is only that its options are not those of the manifest. Problems
+// that are answers or states of AWS begin with its name.
+func (r *Resource) Differs() bool {
+	return r.Phase == managed.Ready && r.Problem != "" && !strings.HasPrefix(r.Problem, "AWS ") && r.State != Lost &&
+		r.State != Full
+}
+
 // Unmet compares the options that a release names with those that AWS has accepted. The release has been in force
 // since active; a refusal from before that was about other wishes.
 func (r *Resource) Unmet(wishes map[string]string, active time.Time) (all []api.UnmetOptions) {

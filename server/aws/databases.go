@@ -57,7 +57,7 @@ func (d *databases) thing(i *types.DBInstance) steps.Thing {
 		Failed:  slices.Contains(brokenStates, state) || strings.HasPrefix(state, "incompatible-"),
 		Foreign: !d.ours(i.TagList), Options: databaseOptions(i),
 	}
-	if p := i.PendingModifiedValues; state == "storage-full" && (p == nil || p.AllocatedStorage == nil) {
+	if p := i.PendingModifiedValues; state == records.Full && (p == nil || p.AllocatedStorage == nil) {
 		t.Failed, t.Full = true, true
 	}
 	for _, tag := range i.TagList {

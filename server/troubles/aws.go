@@ -70,8 +70,15 @@ func (s *search) resourcesAtAWS(app api.AppName) {
 			Evidence: []string{fmt.Sprintf("%s %s is %s: %s", r.Type, r.ID, r.Phase, atAWS(r))},
 			Next:     []string{command(app, "resources")},
 		}
-		if r.State == managed.Lost {
+		switch {
+		case r.State == managed.Lost:
 			t.State, t.Summary, t.Urgent = "gone", fmt.Sprintf("%s is gone at AWS", r.Name), true
+		case r.State == managed.Full:
+			t.State, t.Summary, t.Urgent = "full", fmt.Sprintf("the storage of %s is full", r.Name), true
+		case r.Refused():
+			t.Summary = fmt.Sprintf("AWS refuses a change of %s", r.Name)
+		case r.Differs():
+			t.State, t.Summary = "differs", fmt.Sprintf("%s is not as the manifest says", r.Name)
 		}
 		if app == "" {
 			t.Next = []string{command("", "aws")}
