@@ -45,6 +45,9 @@ func (s *Server) Open(ctx context.Context, node api.NodeID, open *pb.Open) (*Tun
 	select {
 	case t.open = <-t.stream:
 		return t, nil
+	case <-c.stream.Context().Done(): // the request may have gone to a machine without power
+		cancel()
+		return nil, api.Errorf(api.CodeUnavailable, "the session of node %s has ended; try again in a moment", node)
 	case <-ctx.Done():
 		cancel()
 		return nil, api.Errorf(api.CodeUnavailable, "node %s did not answer: %w", node, context.Cause(ctx))
