@@ -2,6 +2,7 @@ package processes
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -31,7 +32,8 @@ func FindVolume(v *state.View, app api.AppName, id api.VolumeID) (*api.VolumeRec
 	return nil, api.NotFoundSee("volume", string(id), nil, "slipway volumes -a "+string(app))
 }
 
-// ListVolumeRecords lists what the rack knows about the volumes of an app.
+// ListVolumeRecords lists what the rack knows about the volumes of an app, without older generations that were on
+// removed nodes.
 func (s Processes) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
 	v, a, err := s.ReadApp(ctx, r.GetApp())
 	if err != nil {
@@ -40,6 +42,7 @@ func (s Processes) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb
 	list := []api.VolumeStatus{}
 	for _, record := range v.Volumes(a.Name) {
 		one := api.VolumeStatus{VolumeRecord: *record, Loss: v.LossOf(record)}
+		one.Older = slices.DeleteFunc(slices.Clone(one.Older), func(g api.Generation) bool { return v.Removed(g.Node) })
 		for p := range v.LiveOf(record.Key()) {
 			one.Ready = one.Ready ||
 				p.Ready && p.Node == record.Current.Node && max(1, p.Generation) == record.Current.Number
@@ -83,14 +86,14 @@ func (s Processes) changeVolume(
 	return FindVolume(s.Cfg.Store.View(), a.Name, api.VolumeID(r.GetVolume()))
 }
 
-// lossOf returns why a service cannot use its data; nil if it can.
-func lossOf(v *state.View, k api.ServiceKey) *api.Loss {
+// lossOf returns why no copy of a service can use its data; nil if one can.
+func lossOf(v *state.View, k api.ServiceKey) (loss *api.Loss) {
 	for _, r := range v.VolumesOf(k) {
-		if loss := v.LossOf(r); loss != nil {
-			return loss
+		if loss = v.LossOf(r); loss == nil {
+			return nil
 		}
 	}
-	return nil
+	return loss
 }
 
 // losses adds which data cannot be used, and the way back.

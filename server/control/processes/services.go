@@ -189,6 +189,9 @@ func (s Processes) Restart(ctx context.Context, r *pb.ServiceRequest) (*pb.Empty
 		if err != nil {
 			return nil, pb.Error(err)
 		}
+		if loss := lossOf(v, api.ServiceKey{App: a.Name, Service: spec.Name}); loss != nil && spec.Pinned() {
+			return nil, pb.Error(api.Errorf(api.CodeConflict, "a restart cannot help: %s", loss))
+		}
 		services = []api.ServiceSpec{*spec}
 	}
 	req := s.Request(ctx, r.GetRequestId())
