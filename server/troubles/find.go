@@ -39,6 +39,7 @@ var ofRack = []func(*search){
 var ofApp = []func(*search, *api.App){
 	(*search).services,
 	(*search).oversizedVolumes,
+	(*search).volumes,
 	(*search).backups,
 	(*search).certificates,
 	(*search).builds,

@@ -1,0 +1,57 @@
+package troubles
+
+import (
+	"fmt"
+
+	"slipway/api"
+)
+
+// volumes finds the data that cannot be used: their node is away or was removed, or does not find them. It runs after
+// services, whose troubles it explains.
+func (s *search) volumes(a *api.App) {
+	for _, r := range s.v.Volumes(a.Name) {
+		loss := s.v.LossOf(r)
+		if loss == nil {
+			continue
+		}
+		t := api.Trouble{
+			Kind: api.TroubleVolume, App: a.Name, Object: r.Name(), Urgent: true, Since: loss.Since,
+			Evidence: []string{loss.Cause, loss.Backup}, Next: loss.Next,
+		}
+		if len(s.v.VolumesOf(r.Key())) > 1 {
+			t.Object += "/" + string(r.ID)
+		}
+		switch n, known := s.v.Node(r.Current.Node); {
+		case !known:
+			t.State = "lost"
+		case isAway(n):
+			t.State, t.Cause = "away", api.TroubleKey(api.TroubleNode, "", string(n.ID))
+			t.Advice = "If the node comes back, nothing is lost. Type these commands only if it is gone for good."
+		default:
+			t.State = "missing"
+			t.Advice = "If a disk of the node is not mounted, mount it. Type these commands only if the data are gone for good."
+		}
+		t.Summary = fmt.Sprintf("the data of %s are %s", r.Name(), t.State)
+		if last := r.Restore; r.Restoring() {
+			t.Evidence = append(t.Evidence, fmt.Sprintf("backup %s is being restored", last.Backup))
+			t.Advice, t.Next = "", []string{command(a.Name, "volumes")}
+		} else if last != nil && last.Status == api.RestoreFailed && last.Ended.After(loss.Since) {
+			t.Evidence = append(t.Evidence, fmt.Sprintf("the restore of %s has failed: %s", last.Backup, last.Message))
+		}
+		s.add(t)
+		s.explain(r, s.found[len(s.found)-1].Key)
+	}
+}
+
+// explain gives the trouble of the service of a volume its cause.
+func (s *search) explain(r *api.VolumeRecord, cause string) {
+	kind := api.TroubleService
+	if r.Resource != "" {
+		kind = api.TroubleDatabase
+	}
+	for i := range s.found {
+		if t := &s.found[i]; t.Kind == kind && t.App == r.App && t.Object == r.Name() {
+			t.Cause = cause
+		}
+	}
+}

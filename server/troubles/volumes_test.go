@@ -1,0 +1,67 @@
+package troubles_test
+
+import (
+	"slices"
+	"testing"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// withData returns a rack whose database is on n1, and has a backup. n2 is empty.
+func withData(t *testing.T) *rack {
+	r := newRack(t, "node n1")
+	r.apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{{
+		Name: "resource-db", Resource: "postgres", Singleton: true, Scale: api.Scale{Count: 1},
+		Port: api.Port{Number: 5432, Scheme: api.SchemeTCP}, Internal: true, Volumes: []api.Volume{{Name: "data", Path: "/data"}},
+	}}}}, state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
+	r.do("run 20s", "node n2")
+	b := api.Backup{ID: "K1", App: "shop", Resource: "db", Status: api.BackupRunning, Created: r.Now()}
+	r.apply(state.PutBackup{Backup: b})
+	b.Status = api.BackupProved
+	r.apply(state.PutBackup{Backup: b})
+	r.want()
+	return r
+}
+
+func (r *rack) next(key string, want ...string) {
+	r.t.Helper()
+	list := r.find()
+	if i := slices.IndexFunc(list, func(t api.Trouble) bool { return t.Key == key }); i < 0 || !slices.Equal(list[i].Next, want) {
+		r.t.Errorf("%s has not the commands %q: %+v", key, want, list)
+	}
+}
+
+func TestDataOnALostNode(t *testing.T) {
+	r := withData(t)
+	r.do("down n1", "run 3m")
+	r.want("node/n1 away", "database/shop/db down < volume/shop/db", "volume/shop/db away < node/n1")
+	r.next("volume/shop/db", "slipway nodes remove n1", "slipway resources restore db -a shop")
+	r.apply(state.RemoveNode{Node: "n1"})
+	r.do("run 1s")
+	r.want("database/shop/db down < volume/shop/db", "volume/shop/db lost")
+	r.next("volume/shop/db", "slipway resources restore db -a shop")
+
+	key := api.ServiceKey{App: "shop", Service: "resource-db"}
+	r.apply(state.BeginRestore{Key: key, Backup: "K1", Suffix: "x"})
+	r.next("volume/shop/db", "slipway volumes -a shop")
+	id := r.State.View().VolumesOf(key)[0].ID
+	r.apply(state.EndRestore{App: "shop", Volume: id, Generation: 2, Failure: "no room"})
+	r.says(r.find()[1], "the restore of K1 has failed: no room", "slipway resources restore db -a shop")
+	r.apply(state.GiveUpVolume{App: "shop", Volume: id, Suffix: "y"})
+	r.do("run 20s")
+	r.want()
+}
+
+func TestDataThatTheirNodeDoesNotFind(t *testing.T) {
+	r := withData(t)
+	r.do("reboot n1", "run 100ms")
+	p := r.copyOf("resource-db", 1)
+	r.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
+		p.ID: {State: api.StateFailed, Finished: r.Now(), Message: "volume data " + api.VolumeMissing},
+	}))
+	r.want("database/shop/db down < volume/shop/db", "volume/shop/db missing")
+	r.next("volume/shop/db", "slipway resources restore db -a shop")
+	r.do("run 30s") // the next copy finds them
+	r.want()
+}
