@@ -228,8 +228,8 @@ func (r *rack) dataDirs(node *rig.Part) []string {
 	return dirs
 }
 
-// TestADatabaseComesBackOnItsOnlyNode: from a first start that was cut off, a damaged page, a mistaken restore, and a
-// disk that is not mounted.
+// TestADatabaseComesBackOnItsOnlyNode: from a first start that was cut off, a damaged page, a mistaken restore, a
+// load that fails, and a disk that is not mounted.
 func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 	r := start(t, "", 1, 1)
 	r.BaseImages("postgres")
@@ -255,6 +255,19 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 	note("good")
 	r.Must("volumes", "revert", "database", "--yes", "-a", ledgerApp)
 	note("newer")
+
+	// This row can be loaded where the backup is tried, but not into a volume.
+	r.query(`CREATE FUNCTION fits() RETURNS bool LANGUAGE sql AS $$ SELECT current_setting('test.fits', true) IS NOT NULL OR
+			pg_read_file('/proc/mounts') NOT LIKE '% /var/lib/postgresql/data %' $$;
+		CREATE TABLE odd (n int CHECK (public.fits())); SET test.fits = on; INSERT INTO odd VALUES (1)`)
+	odd := r.backUp()
+	r.query("DROP TABLE odd; UPDATE notes SET note = 'newest'")
+	out, code := r.Slipway("resources", "restore", "database", odd, "--no-backup", "--yes", "-a", ledgerApp)
+	if r.mentions(out, "violates check constraint", "the data of database have not changed"); code == 0 {
+		t.Errorf("a restore whose load fails has succeeded:\n%s", out)
+	}
+	note("newest")
+	r.Must("resources", "backups", "delete", odd, "-a", ledgerApp)
 
 	table := filepath.Join(r.dataDirs(node)[0], r.query("CHECKPOINT; SELECT pg_relation_filepath('notes')"))
 	r.reboot(node, func() error { return os.WriteFile(table, bytes.Repeat([]byte{0xa5}, 8192), 0o600) })

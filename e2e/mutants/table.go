@@ -158,8 +158,8 @@ var Mutants = []Mutant{
 	{"use a database that is still being loaded", "raftstore/state/restore.go",
 		"case !filled || p.Observed.State != api.StateExited:", "case !filled || p == nil:",
 		Finder{"./raftstore/state", "^TestARestoreSwitchesOnlyAtItsEnd$", ""}},
-	{"empty a database on the word of the servers", "agent/containers/expect.go", "if !exists(mark) {", "if mark == \"\" {",
-		Finder{"./agent/containers", "^TestOnlyAnUnfinishedFirstStartIsRemoved$", ""}},
+	{"empty a database on the word of the servers", "agent/containers/expect.go", "if !exists(mark) {",
+		"if mark == \"\" {", Finder{"./agent/containers", "^TestOnlyAnUnfinishedFirstStartIsRemoved$", ""}},
 
 	// Access.
 	{"a token follows the name of its app", "raftstore/state/view/reach.go",

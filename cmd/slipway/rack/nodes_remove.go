@@ -54,7 +54,7 @@ func (s CLI) removeNode(ctx context.Context, node string, yes bool) error {
 // dataOf names the data of a record.
 func dataOf(r *api.VolumeRecord) string {
 	if r.Resource != "" {
-		return fmt.Sprintf("database %s of %s", r.Name(), r.App)
+		return fmt.Sprintf("%s %s of %s", r.Resource, r.Name(), r.App)
 	}
 	return fmt.Sprintf("volume %s of %s", shell.OneLine(strings.Join(r.Current.Used, ", ")), r.Key())
 }
