@@ -82,6 +82,7 @@ func (s *story) reaches(token, want string, apps ...*api.App) {
 // TestTokensFollowApps: a token does not reach the next app with the name of its own, unless it creates that one itself.
 func TestTokensFollowApps(t *testing.T) {
 	s := newStory(t, view.FormatApart)
+	s.token("early", "reports")
 	first := s.create("ann", "reports")
 	s.token("old", "reports")
 	s.token("ci", "reports")
@@ -92,6 +93,7 @@ func TestTokensFollowApps(t *testing.T) {
 	s.token("new", "reports")
 	s.token("all")
 	s.restart()
+	s.reaches("early", "ynn", first, second, third)
 	s.reaches("old", "ynn", first, second, third)
 	s.reaches("ci", "yyn", first, second, third)
 	s.reaches("new", "nny", first, second, third)

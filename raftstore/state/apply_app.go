@@ -28,7 +28,7 @@ func (c *change) createApp(cmd CreateApp) *api.Error {
 	a := cmd.App
 	a.Created, a.NextRelease, a.Volumes = c.At, 1, c.volumeDirFor(a.Name)
 	c.SaveApp(a)
-	access.BindCreator(&c.Change, &a)
+	access.BindNewApp(&c.Change, &a)
 	c.Event("app.created", a.Name, string(a.Name), "")
 	return nil
 }

@@ -7,7 +7,8 @@ import (
 	"slipway/raftstore/state/view"
 )
 
-// bind lets the names of a token mean the apps that have them now.
+// bind lets the names of a new token mean the apps that have them now. A name that is not in use, not even by a deleted
+// app, means the first app that gets it.
 func bind(c *view.Change, t *view.Token) {
 	if t.Lives = nil; c.Format() < view.FormatApart {
 		return
@@ -15,6 +16,8 @@ func bind(c *view.Change, t *view.Token) {
 	for _, name := range t.Apps {
 		if a, ok := c.App(name); ok {
 			t.Lives = append(t.Lives, view.LifeOf(a))
+		} else if len(slices.Collect(c.DeletedAppsNamed(name))) == 0 {
+			t.Lives = append(t.Lives, view.Life{App: name})
 		}
 	}
 }
@@ -27,8 +30,10 @@ func BindTokens(c *view.Change) {
 			continue
 		}
 		t := *stored
-		bind(c, &t)
 		for _, name := range t.Apps {
+			if a, ok := c.App(name); ok {
+				t.Lives = append(t.Lives, view.LifeOf(a))
+			}
 			for d := range c.DeletedAppsNamed(name) {
 				if !d.Deleted.Before(t.Created) {
 					t.Lives = append(t.Lives, view.LifeOf(&d.App))
@@ -39,30 +44,31 @@ func BindTokens(c *view.Change) {
 	}
 }
 
-// BindCreator lets the token that has just created an app reach it, if it was made for that name. So a program can
-// delete its app and create it again. The token forgets the apps that are gone for good.
-func BindCreator(c *view.Change, a *api.App) {
+// BindNewApp lets tokens reach an app that was just created: those that await it, and the one that has created it, if
+// that was made for the name. So a program can delete its app and create it again. These tokens forget the earlier apps
+// of the name that are gone for good.
+func BindNewApp(c *view.Change, a *api.App) {
 	if c.Format() < view.FormatApart {
 		return
 	}
-	for stored := range c.Tokens() {
-		if stored.Name == c.Actor && slices.Contains(stored.Apps, a.Name) {
+	for _, stored := range slices.Collect(c.Tokens()) {
+		if stored.Awaits(a.Name) || stored.Name == c.Actor && slices.Contains(stored.Apps, a.Name) {
 			t := *stored
-			t.Lives = slices.DeleteFunc(slices.Clone(t.Lives), func(l view.Life) bool { return !exists(c, l) })
+			t.Lives = slices.DeleteFunc(slices.Clone(t.Lives), func(l view.Life) bool {
+				return l.App == a.Name && !restorable(c, l)
+			})
 			t.Lives = append(t.Lives, view.LifeOf(a))
 			c.SaveToken(t)
-			return
 		}
 	}
 }
 
-// exists reports whether an app exists, or can be restored.
-func exists(c *view.Change, l view.Life) bool {
+// restorable reports whether a deleted app can be restored.
+func restorable(c *view.Change, l view.Life) bool {
 	for d := range c.DeletedAppsNamed(l.App) {
 		if l.Is(&d.App) {
 			return true
 		}
 	}
-	a, ok := c.App(l.App)
-	return ok && l.Is(a)
+	return false
 }

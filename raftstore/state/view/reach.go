@@ -19,6 +19,11 @@ func LifeOf(a *api.App) Life { return Life{a.Name, a.Created} }
 // Is reports whether the life is that of an app.
 func (l Life) Is(a *api.App) bool { return l.App == a.Name && l.Created.Equal(a.Created) }
 
+// Awaits reports whether a token was stored before the app with a name existed, and there has been none since.
+func (t *Token) Awaits(name api.AppName) bool {
+	return slices.ContainsFunc(t.Lives, func(l Life) bool { return l.App == name && l.Created.IsZero() })
+}
+
 // Reaches reports whether a token is for an app, which may be a deleted one.
 func (v *View) Reaches(t *Token, a *api.App) bool {
 	switch {
@@ -42,7 +47,7 @@ func (v *View) ReachesName(t *Token, name api.AppName) bool {
 // LostApps returns the names that a token was made for, under which it reaches no app now.
 func (v *View) LostApps(t *Token) (lost []api.AppName) {
 	for _, name := range t.Apps {
-		if a, ok := v.App(name); !ok || !v.Reaches(t, a) {
+		if a, ok := v.App(name); (!ok || !v.Reaches(t, a)) && !t.Awaits(name) {
 			lost = append(lost, name)
 		}
 	}
