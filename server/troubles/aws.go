@@ -77,6 +77,7 @@ func (s *search) resourcesAtAWS(app api.AppName) {
 			t.State, t.Summary, t.Urgent = "full", fmt.Sprintf("the storage of %s is full", r.Name), true
 		case r.Refused():
 			t.Summary = fmt.Sprintf("AWS refuses a change of %s", r.Name)
+			t.Advice = "Correct the options in the manifest, and deploy it."
 		case r.Differs():
 			t.State, t.Summary = "differs", fmt.Sprintf("%s is not as the manifest says", r.Name)
 		}

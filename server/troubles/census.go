@@ -140,9 +140,12 @@ func hasCrashed(p *api.Process) bool {
 	return !p.Live() && p.Desired == api.DesiredRun && p.Observed.State != api.StateLost
 }
 
-// hasFailed reports whether a command that runs once has ended without success.
+// hasFailed reports whether a command that runs once has ended without success. One that was ended at its time limit
+// may exit with 0.
 func hasFailed(p *api.Process) bool {
-	return !p.Live() && (p.Observed.State != api.StateExited || p.Observed.ExitCode != 0)
+	o := &p.Observed
+	cut := p.Run.Timeout > 0 && !o.Started.IsZero() && o.Finished.Sub(o.Started) >= p.Run.Timeout
+	return !p.Live() && (o.State != api.StateExited || o.ExitCode != 0 || cut)
 }
 
 // loopsOf finds the crash loops, at most one for each slot of a release.

@@ -151,6 +151,15 @@ func TestFailedTimer(t *testing.T) {
 	r.want("timer/shop/t waiting")
 }
 
+func TestTimerAtItsTimeLimitHasFailed(t *testing.T) {
+	r := newRack(t, "node n1", "release v1 web=1 timer=@daily behave=(task=25h)", "promote v1", "run 20s")
+	r.skip(day - 20*time.Second)
+	r.do("run 10s")
+	r.want()
+	r.skip(25 * time.Hour) // it ends with exit code 0
+	r.want("timer/shop/t failed")
+}
+
 // database returns a rack with a database, and a function that ends its next backup.
 func database(t *testing.T) (*rack, func(api.BackupStatus, string) api.Backup) {
 	r := running(t)
@@ -311,6 +320,12 @@ func TestAWSRefuses(t *testing.T) {
 	r.apply(records.NoteResource{ID: "shop-db", Problem: "DBParameterGroupNotFound"})
 	r.says(r.want("aws/shop/shop-db refused")[0], "db has a problem", "DBParameterGroupNotFound")
 	r.apply(records.NoteResource{ID: "shop-db", State: "available"})
+	r.want()
+	r.apply(records.MoveResource{ID: "shop-db", From: managed.Creating, To: managed.Ready},
+		records.MoveResource{ID: "shop-db", From: managed.Ready, To: managed.Changing, Asks: true},
+		records.NoteResource{ID: "shop-db", Problem: "class db.huge does not exist"})
+	r.says(r.want("aws/shop/shop-db refused")[0], "AWS refuses a change of db", "db.huge")
+	r.apply(records.NoteResource{ID: "shop-db", Accepted: true})
 	r.want()
 	r.apply(records.PutValues{App: "shop", Born: a.Created, Sealed: []byte("s"), Problem: "TOKEN: access denied"})
 	r.says(r.want("aws/shop/variables refused")[0], "TOKEN: access denied")

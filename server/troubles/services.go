@@ -199,7 +199,7 @@ func (l *loop) String() string {
 
 // patience returns how long a copy may take to become ready.
 func patience(spec *api.ServiceSpec) time.Duration {
-	d := startMax + spec.Health.Grace
+	d := startMax + spec.Health.Grace + spec.Watched()
 	if p := spec.Startup; p != nil {
 		d += p.Grace + time.Duration(p.FailureThreshold)*(p.Interval+p.Timeout)
 	}

@@ -141,6 +141,14 @@ func TestStartThatNeverEnds(t *testing.T) {
 	r.want()
 }
 
+func TestLongWatchIsNoTrouble(t *testing.T) {
+	r := newRack(t, "node n1", "release v1 worker=0", "promote v1", "run 5s")
+	r.deploy(func(next *api.Release) { next.Services[0].Watch = 10 * time.Minute })
+	r.do("scale worker=1", "run 5s")
+	r.skip(9 * time.Minute)
+	r.want()
+}
+
 func TestLostNodeIsTheCause(t *testing.T) {
 	r := newRack(t, "node n1", "release v1 web=1 worker=1", "promote v1", "run 20s", "down n1", "run 40s")
 	list := r.want("node/n1 away", "service/shop/web down < node/n1", "service/shop/worker down < node/n1")
