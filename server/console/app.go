@@ -86,11 +86,11 @@ func showApp(l *call) (*page, error) {
 	return &page{Title: string(app.Name), Tab: "app", Parts: []part{
 		{ID: "app-head", Data: l.appHead(wrong.states(app)[0], numbers, deployments, services)},
 		{ID: "troubles", Data: wrong},
-		{ID: "services", Data: map[string]any{"App": app.Name, "Services": services, "Deploys": l.deploys()}},
+		{ID: "services", Data: map[string]any{"App": app.Name, "Services": services, "Deploys": l.deploys(), "Wrong": wrong}},
 		{ID: "load", Data: l.graphs(deployments, numbers)},
 		{ID: "others", Data: map[string]any{"App": app.Name, "Others": others}},
 		{ID: "recent", Side: true, Data: map[string]any{"App": app.Name, "Deployments": last, "Numbers": numbers}},
-		{ID: "resources", Side: true, Data: map[string]any{"App": app.Name, "Resources": resources}},
+		{ID: "resources", Side: true, Data: map[string]any{"App": app.Name, "Resources": resources, "Wrong": wrong}},
 		{ID: "timers", Side: true, Data: map[string]any{"App": app.Name, "Timers": timers, "Deploys": l.deploys()}},
 	}}, nil
 }

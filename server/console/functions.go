@@ -80,7 +80,7 @@ func took(d time.Duration) string {
 	if d < time.Minute {
 		return fmt.Sprintf("%.1f s", d.Seconds())
 	}
-	return strings.TrimSuffix(d.Round(time.Second).String(), "0s")
+	return strings.Replace(d.Round(time.Second).String(), "m0s", "m", 1)
 }
 
 // tones says how good a status is: ok, go (on its way), warn, bad, or off.

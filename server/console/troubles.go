@@ -65,6 +65,16 @@ func (t troubleRow) Link() string {
 	return ""
 }
 
+// Of returns the state of the trouble of a service or database; "" if it has none.
+func (w *wrong) Of(kind api.TroubleKind, name string) string {
+	for i := range w.All {
+		if t := &w.All[i]; t.Kind == kind && t.Object == name {
+			return t.State
+		}
+	}
+	return ""
+}
+
 // appState is an app with the word that stands for it.
 type appState struct {
 	api.AppInfo

@@ -25,9 +25,9 @@ func (f *fakeRack) ListTroubles(_ context.Context, r *pb.AppRequest) (*pb.Docume
 			{Key: "node/n3", Kind: api.TroubleNode, Object: "n3", State: "away", Summary: "node node-3 is away", Urgent: true,
 				Since: f.ago(40 * time.Second), Evidence: []string{"its agent does not answer"},
 				Next: []string{"slipway nodes info n3"}, Advice: "If it is gone for good: slipway nodes remove n3"},
-			{Key: "database/blog/db", Kind: api.TroubleDatabase, App: "blog", Object: "db", State: api.TroubleDown,
-				Summary: "db is down", Urgent: true, Since: f.ago(40 * time.Second), Cause: "node/n3",
-				Evidence: []string{"0 of 1 copies are ready"}, Next: []string{"slipway why resource-db -a blog"}},
+			{Key: "database/blog/database", Kind: api.TroubleDatabase, App: "blog", Object: "database", State: api.TroubleDown,
+				Summary: "database is down", Urgent: true, Since: f.ago(40 * time.Second), Cause: "node/n3",
+				Evidence: []string{"0 of 1 copies are ready"}, Next: []string{"slipway why resource-database -a blog"}},
 			{Key: "service/shop/worker", Kind: api.TroubleService, App: "shop", Object: "worker", State: api.TroubleCrashing,
 				Summary: "worker keeps crashing", Urgent: true, Since: f.ago(9 * time.Minute),
 				Evidence: []string{"copy 2 has crashed 11 times", "pyyyyyyyyyy exited by itself with code 7", "last line: " + hostile},
@@ -85,7 +85,9 @@ func TestAnAppInTroubleIsNotGreen(t *testing.T) {
 	s.has(t, "", "!Nothing is wrong", "because node node-3 is away", `<i class="bad"></i>shop <small>crashing</small>`,
 		`<span class="is bad">down</span>`, `<i class="bad"></i>status <small>failed</small>`, `<i class="ok"></i>postgres`)
 	s.has(t, "apps/shop", `<p class="facts"><span class="is bad">crashing</span>`, "has crashed 11 times", "with code 7",
-		"last line: ", "slipway why worker -a shop", "!db is down")
+		"last line: ", "slipway why worker -a shop", "!database is down")
+	s.has(t, "apps/shop", `1 of 2 ready</span><span class="is bad">crashing`, `<b>database</b> <span class="is ok">`)
+	s.has(t, "apps/blog", `<b>database</b> <span class="is bad">down`)
 	s.has(t, "apps/status", "the last build has failed", "/console/apps/status/builds")
 	s.has(t, "apps/postgres", `<p class="facts"><span class="is ok">running</span>`, "!Wrong now")
 }
@@ -107,4 +109,12 @@ func TestBuildsHaveTheirLogs(t *testing.T) {
 	s.has(t, "apps/shop/builds", "RUN make: exit code 2", "/console/apps/shop/builds/B15", `<span class="is go">building`, "v14")
 	s.has(t, "apps/shop/builds/B15", `<span class="is bad">failed`, "cc -o shop main.c", "!cannot be read")
 	s.has(t, "apps/shop/builds/B14", "The log cannot be read: node node-3 is down", "!It has no lines")
+}
+
+func TestTook(t *testing.T) {
+	for d, want := range map[time.Duration]string{time.Minute: "1m", 70 * time.Second: "1m10s", 1500 * time.Millisecond: "1.5 s"} {
+		if got := took(d); got != want {
+			t.Errorf("%s: %q, want %q", d, got, want)
+		}
+	}
 }
