@@ -323,6 +323,9 @@ func continues(t *testing.T, present, old string) {
 	r.Tools = present
 	same(t, "the new CLI with the old rack", want, r.types("two", habits...))
 	r.types("two", ends)
+	if out, code := r.Slipway("status"); code != 1 || !strings.Contains(out, "too old to list its troubles") {
+		t.Errorf("status of a rack without the list: exit code %d\n%s", code, out)
+	}
 
 	before, running := r.known("one"), ids(r.settled("one", 2))
 	r.node.Stop()
@@ -332,7 +335,11 @@ func continues(t *testing.T, present, old string) {
 		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", running, now)
 	}
 	r.keeps("one", "after the upgrade", before)
+	r.trouble("upgrade/rack", "unfinished")
 	r.Must("rack", "upgrade", "--finish")
+	if out, _ := r.Slipway("status"); strings.Contains(out, "upgrade") {
+		t.Errorf("status after the end of the upgrade:\n%s", out)
+	}
 	r.keeps("one", "after the end of the upgrade", before)
 	r.Tools = old
 	r.keeps("one", "with the old CLI", before)
