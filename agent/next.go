@@ -150,6 +150,14 @@ func cleaning(l Local, now time.Time) (Action, Local, time.Time) {
 	return ActClean, l, time.Time{}
 }
 
+// memoryKey names what sets the memory of a process in the manifest.
+func memoryKey(want *api.Assignment) string {
+	if want.Spec.Resource != "" {
+		return "the option mem of the resource"
+	}
+	return "scale.memory"
+}
+
 // exited turns the end of the main process into a status.
 func exited(want *api.Assignment, l Local) Local {
 	s := &l.Status
@@ -159,8 +167,8 @@ func exited(want *api.Assignment, l Local) Local {
 	}
 	switch {
 	case l.Exit.OOM:
-		s.Message = fmt.Sprintf("killed for memory: the limit is %s, it used up to %s; raise scale.memory",
-			memoryLimit(want), s.PeakMemory)
+		s.Message = fmt.Sprintf("killed for memory: the limit is %s, it used up to %s; raise %s",
+			memoryLimit(want), s.PeakMemory, memoryKey(want))
 	case l.StopReason != "":
 		s.Message = l.StopReason
 	case l.Exit.Lost:
