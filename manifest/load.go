@@ -39,6 +39,9 @@ type Options struct {
 	Plain bool
 	// Inward leaves out balancers and the choice of certificates, for a rack whose format does not support them yet.
 	Inward bool
+	// Unwatched leaves out deployment.overlap, deployment.watch and the check of ports, for a rack whose format does not
+	// support them yet.
+	Unwatched bool
 }
 
 // FileNames returns the names of manifest files, in the order of precedence.
@@ -56,7 +59,7 @@ func Load(text string, o Options) (*Manifest, error) {
 
 	l.services = &service.Loader{
 		Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged, Steady: o.Steady, Awake: o.Awake,
-		Inward: o.Inward,
+		Inward: o.Inward, Unwatched: o.Unwatched,
 	}
 	l.mounts = &mounts.Loader{
 		Report: l.Report, Plain: o.Plain, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged,

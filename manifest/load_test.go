@@ -198,7 +198,7 @@ func TestOnlyWhatMayBeASecretIsCalledUnencrypted(t *testing.T) {
 	t.Parallel()
 	const text = `
 services:
-  web: {domain: "${HOST}", image: "app:${TAG}", port: "${PORT}", health: "/${TAG}", scale: {count: "${PORT}"}, volumes: ["${TAG}:/data"], resources: ["${TAG}"]}
+  web: {domain: "${HOST}", image: "app:${TAG}", port: "${PORT}", health: "/${TAG}", scale: {count: "${PORT}"}, volumes: ["${TAG}:/data:ro"], resources: ["${TAG}"]}
 resources: {x: {type: postgres, options: {version: "${PORT}"}}}
 timers: {t: {service: "${WEB}", command: "run ${TAG}", schedule: "${AT}"}}`
 	if m := load(t, text, map[string]string{"HOST": "a.example.org", "TAG": "x", "PORT": "80", "WEB": "web", "AT": "@daily"}); len(m.Warnings) != 0 {

@@ -136,7 +136,7 @@ func (l *loader) checkPortless(s *Service) {
 		}
 	}
 	for _, key := range []string{"domain", "health"} {
-		if at := s.node.Get(key); at != nil && (key != "health" || s.Spec.Health.Port == 0) {
+		if at := s.node.Get(key); at != nil && (key != "health" || s.Spec.Health.Port == 0 && len(s.Spec.Ports) == 0) {
 			l.Warn(at, "service %s: %s has no effect without a port", s.Spec.Name, key)
 		}
 	}

@@ -35,6 +35,8 @@ type diff struct {
 	// alive counts live copies and those placed by this plan. A singleton must never have two.
 	alive     int
 	singleton bool
+	// guarded is set if one copy is wanted, and it must have its volumes to itself.
+	guarded bool
 	// restarting is set while copies from before a requested restart run.
 	restarting bool
 }
@@ -61,6 +63,7 @@ func compare(s State, svc *api.Service, victims map[api.ProcessID]bool) *diff {
 	for _, w := range svc.Want {
 		spec, ok := s.Spec(w.Release, svc.Key.Service)
 		d.singleton = d.singleton || ok && spec.Singleton
+		d.guarded = ok && len(svc.Want) == 1 && spec.Alone(w.Count)
 	}
 	return d
 }

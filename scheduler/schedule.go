@@ -165,6 +165,9 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		case d.singleton && d.alive > 0:
 			waiting.hold(missing, "the previous copy of a singleton has not ended yet")
 			missing = 0
+		case d.guarded && d.alive > 0:
+			waiting.hold(missing, "the copy that has the volume has not ended yet")
+			missing = 0
 		case r.in.Now.Before(at):
 			r.holdBack(slot, at, h, waiting)
 			missing--

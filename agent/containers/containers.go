@@ -325,6 +325,10 @@ func (c *Engine) Remove(ctx context.Context, a *api.Assignment) error {
 
 // Adopt records what a process holds that a previous agent started.
 func (c *Engine) Adopt(a *api.Assignment) {
+	if a.Spec.WritesSharedVolume() { // an older server did not say whether it is alone, and its successor may be
+		held := *a
+		held.Spec.Singleton, a = true, &held
+	}
 	c.reservations.adopt(a.Process, a.Grant, c.exclusive(a))
 }
 

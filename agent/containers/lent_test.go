@@ -1,6 +1,8 @@
 package containers
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"testing"
 
@@ -42,5 +44,28 @@ func TestOneOffsGetTheVolumesOfTheirService(t *testing.T) {
 				t.Errorf("the one-off has %+v, want %+v", got, want)
 			}
 		})
+	}
+}
+
+// TestASuccessorWaitsForAnAdoptedCopy: an older server did not tell the node that a copy must have its volume alone. After
+// the upgrade, its successor waits for it all the same.
+func TestASuccessorWaitsForAnAdoptedCopy(t *testing.T) {
+	engine, _ := newEngine(t)
+	old, next := granted("pold", 0), granted("pnext", 0)
+	for _, a := range []*api.Assignment{old, next} {
+		a.Grant, a.Spec.Volumes = nil, []api.Volume{{Name: "data", Path: "/data"}}
+	}
+	next.Spec.Singleton = true
+	engine.Adopt(old)
+	impatient, giveUp := context.WithCancel(t.Context())
+	giveUp()
+	if _, err := engine.Create(impatient, next); !errors.Is(err, context.Canceled) {
+		t.Errorf("beside the old copy: %v", err)
+	}
+	if err := engine.Remove(t.Context(), old); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := engine.Create(t.Context(), next); err != nil {
+		t.Errorf("after the old copy: %v", err)
 	}
 }

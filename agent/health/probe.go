@@ -59,10 +59,13 @@ func explain(err error, timeout time.Duration) string {
 // checks returns the checks for a process.
 func checks(spec *api.ServiceSpec, addr string) []*check {
 	var out []*check
-	if Checked(spec) {
-		h := spec.Health
-		out = append(out, newCheck(KindHealth, spec, addr, h.Path, h.TCP || spec.Port.Scheme == api.SchemeTCP &&
-			h.Port == 0, h.Port, h.Timeout))
+	var main *check
+	if h := spec.Health; checksMain(spec) {
+		main = newCheck(KindHealth, spec, addr, h.Path, h.TCP || spec.Port.Scheme == api.SchemeTCP && h.Port == 0, h.Port,
+			h.Timeout)
+	}
+	if c := withPorts(main, spec, addr); c != nil {
+		out = append(out, c)
 	}
 	for kind, p := range map[string]*api.Probe{KindLiveness: spec.Liveness, KindStartup: spec.Startup} {
 		if p != nil {

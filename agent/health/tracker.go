@@ -58,7 +58,10 @@ func NewTracker(spec *api.ServiceSpec, started time.Time) *Tracker {
 
 // Checked reports whether a service has a health check. Without one, a process is healthy as soon as it runs. A UDP
 // port cannot be probed without knowing its protocol, so a UDP service needs health.port or health.tcp for a check.
-func Checked(spec *api.ServiceSpec) bool {
+func Checked(spec *api.ServiceSpec) bool { return checksMain(spec) || len(awaitedPorts(spec)) > 0 }
+
+// checksMain reports whether the health check has a port to probe again and again.
+func checksMain(spec *api.ServiceSpec) bool {
 	h := spec.Health
 	switch {
 	case h.Disabled:

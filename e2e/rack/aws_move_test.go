@@ -26,8 +26,8 @@ func bookshop(orders, stock string) string {
   orders: {type: ` + orders + `, image: 'postgres:15'}
   stock: {type: ` + stock + `, image: mariadb, options: {parameterGroupName: trusting}}
 services:
-  clerk: {image: 'postgres:15', command: sleep 100000, resources: [orders], scale: {cpu: 20, memory: 64}}
-  store: {image: mariadb, command: sleep 100000, resources: [stock], scale: {cpu: 20, memory: 64}}
+  clerk: {image: 'postgres:15', command: sleep 100000, deployment: {watch: 1}, resources: [orders], scale: {cpu: 20, memory: 64}}
+  store: {image: mariadb, command: sleep 100000, deployment: {watch: 1}, resources: [stock], scale: {cpu: 20, memory: 64}}
 `
 }
 

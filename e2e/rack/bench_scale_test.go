@@ -61,7 +61,7 @@ func crowded(r *rack, rows *bench.Report) {
 	for i, count := range []int{0, most} {
 		src := r.T.TempDir()
 		writeFile(r.T, filepath.Join(src, "slipway.yml"), fmt.Sprintf(
-			"services:\n  idle: {image: busybox, command: sleep 100000, scale: {count: %d, cpu: 1, memory: 4}}\n", count))
+			"services:\n  idle: {image: busybox, command: sleep 100000, deployment: {watch: 2}, scale: {count: %d, cpu: 1, memory: 4}}\n", count))
 		r.Must("deploy", src, "-a", "crowd")
 		time.Sleep(span / 2) // until the starts are over
 		before := cpuTime(pid)

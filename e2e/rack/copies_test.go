@@ -48,7 +48,7 @@ func TestMySQLAndRedisAreCopied(t *testing.T) {
   cache: {type: redis, options: {version: 7, cpu: 20, mem: 32}}
   faster: {type: redis, options: {version: 7, cpu: 20, mem: 32}}
 services:
-  web: {image: mariadb, command: sleep 100000, resources: [database, newer, cache, faster], scale: {cpu: 20, memory: 64}}
+  web: {image: mariadb, command: sleep 100000, deployment: {watch: 1}, resources: [database, newer, cache, faster], scale: {cpu: 20, memory: 64}}
 `)
 	r.Must("deploy", src, "-a", "shop")
 	sql := func(app, database, query string) string {
@@ -99,7 +99,7 @@ func TestADatabaseMovesToAnother(t *testing.T) {
   database: {type: postgres, options: {version: 15, cpu: 20, mem: 128}}
   newer: {type: postgres, options: {version: 15, cpu: 20, mem: 128}}
 services:
-  web: {image: 'postgres:15', command: sleep 100000, resources: [`+links+`], scale: {cpu: 20, memory: 64}}
+  web: {image: 'postgres:15', command: sleep 100000, deployment: {watch: 1}, resources: [`+links+`], scale: {cpu: 20, memory: 64}}
 `)
 		r.Must("deploy", src, "-a", "shop")
 	}

@@ -24,6 +24,7 @@ services:
   web:
     image: postgres:15
     command: sleep 100000
+    deployment: {watch: 1}
     resources: [database, cache]
     scale: {cpu: 20, memory: 64}
 `
@@ -77,7 +78,7 @@ func TestDataOutlivesEverything(t *testing.T) {
 	d.backsUpElsewhere()
 	d.hasTests(src)
 
-	d.deploy(src, "services: {web: {image: 'postgres:15', command: sleep 100000, scale: {cpu: 20, memory: 64}}}")
+	d.deploy(src, "services: {web: {image: 'postgres:15', command: sleep 100000, deployment: {watch: 1}, scale: {cpu: 20, memory: 64}}}")
 	if out := d.Must("resources", "-a", d.app); strings.Count(out, "detached") != 2 {
 		t.Errorf("resources that the manifest has no more:\n%s", out)
 	}

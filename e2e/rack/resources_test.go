@@ -191,7 +191,7 @@ func (r *rack) otherDatabases(src string) {
   database: {type: mariadb, image: mariadb, options: {cpu: 20, mem: 256}}
   cache: {type: memcached, image: memcached, options: {cpu: 20, mem: 32}}
 services:
-  web: {image: mariadb, command: sleep 100000, resources: [database, cache], scale: {cpu: 20, memory: 64}}
+  web: {image: mariadb, command: sleep 100000, deployment: {watch: 1}, resources: [database, cache], scale: {cpu: 20, memory: 64}}
 `)
 	r.Must("deploy", src, "-a", app)
 	sql := func(query string) string {
@@ -233,7 +233,7 @@ func (r *rack) shares(src string) {
 	contains(r.T, "a resource for several apps", r.Must("rack", "resources", "create", "postgres", "--name", "main", "version=15", "cpu=20", "mem=128"), "running", "resource-main.main:5432")
 	writeFile(r.T, filepath.Join(src, "slipway.yml"), `resources: {main: {type: postgres}}
 services:
-  web: {image: 'postgres:15', command: sleep 100000, resources: [main], scale: {cpu: 20, memory: 64}}
+  web: {image: 'postgres:15', command: sleep 100000, deployment: {watch: 1}, resources: [main], scale: {cpu: 20, memory: 64}}
 `)
 	r.Must("apps", "create", app)
 	r.Must("rack", "resources", "link", "main", "-a", app)

@@ -25,6 +25,7 @@ services:
   worker:
     build: .
     command: until wget -q -O /dev/null http://queue:4151/ping; do sleep 0.2; done; exec nsq_tail --topic=jobs --channel=worker --nsqd-tcp-address=queue:4150
+    deployment: {watch: 2} # it has no health check, so it only has to keep running for these seconds
     scale:
       cpu: 100
       memory: 128

@@ -19,6 +19,7 @@ services:
     command: shop worker
     resources: [database, cache]
     singleton: true
+    deployment: {watch: 2} # it has no health check, and fails within these seconds if it cannot start
     volumes:
       - receipts:/receipts
     scale: {cpu: 10, memory: 64} # the page comes first when the node is busy

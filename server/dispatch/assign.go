@@ -61,6 +61,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		return a, err
 	}
 	a.Spec, a.Image = withShares(v, app, release.ID, *spec), image
+	a.Spec.Singleton = spec.Singleton || spec.WritesSharedVolume() && alone(v, app, p)
 	a.Spec.Health.Host = cmp.Or(a.Spec.Health.Host, ownName(v, p.App, spec))
 	if service, ok := v.Service(p.Key()); ok && p.Kind == api.KindService {
 		a.Spec.Scale = service.Override.Apply(a.Spec.Scale)

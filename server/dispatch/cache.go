@@ -116,8 +116,8 @@ func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secre
 	if err != nil {
 		return nil, err
 	}
-	if a.Env["PROCESS"] != string(p.ID) || a.Spec.Stateful() || a.VolumeState != nil {
-		return nil, nil // the app sets PROCESS itself, or each copy gets its number or its generation of volumes
+	if a.Env["PROCESS"] != string(p.ID) || a.Spec.Stateful() || a.VolumeState != nil || a.Spec.WritesSharedVolume() {
+		return nil, nil // the app sets PROCESS itself, or its volumes give a copy a number, a generation, or keep it alone
 	}
 	if d.kept == nil {
 		d.kept = map[templateKey]*template{}

@@ -42,6 +42,13 @@ func stateful(count int) api.ServiceSpec {
 	return s
 }
 
+// withVolume returns a service with one copy and a volume, and with the default limits of a rollout.
+func withVolume() api.ServiceSpec {
+	s := stateful(1)
+	s.Name, s.Image, s.Maximum, s.Volumes[0].PerCopy = "files", "files", 200, false
+	return s
+}
+
 // behaviour returns the behaviour of a process: that of its release, except for databases, which always work.
 func (w *World) behaviour(a *api.Assignment) Behaviour {
 	if a.Spec.Resource != "" {

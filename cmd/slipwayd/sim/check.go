@@ -20,6 +20,7 @@ func (w *World) check() {
 func (w *World) checkMoves(before *state.View, ch state.Changes) {
 	now := w.State.View()
 	for k := range ch.Services {
+		w.checkAlone(now, k)
 		for was := range before.ProcessesOf(k) {
 			is, still := now.Process(was.ID)
 			if still && (!was.Observed.State.CanMove(is.Observed.State) || is.Desired < was.Desired) {
@@ -81,12 +82,36 @@ func (w *World) checkData(on *node, p *proc) {
 // data returns the name of the data that only one process may use at a time, "" for none.
 func (p *proc) data() string {
 	switch {
+	case p.a.Kind != api.KindService:
 	case p.a.Spec.Stateful():
 		return fmt.Sprintf("copy %d of %s of %s", p.a.Slot, p.a.Service, p.a.App)
-	case p.a.Spec.Singleton && len(p.a.Spec.Volumes) > 0:
+	case p.a.Spec.Singleton && len(p.a.Spec.Volumes) > 0, oneOnAVolume(&p.a.Spec):
 		return fmt.Sprintf("%s of %s", p.a.Service, p.a.App)
 	}
 	return ""
+}
+
+// oneOnAVolume reports whether a service has one copy and a volume, and does not ask for an overlap.
+func oneOnAVolume(spec *api.ServiceSpec) bool {
+	return len(spec.Volumes) > 0 && !spec.Stateful() && spec.Scale.Max == 1 && !spec.Overlap
+}
+
+// checkAlone: the servers never have two live copies of a service with one copy and a volume. Nodes wait for a
+// predecessor too, so checkData would not notice.
+func (w *World) checkAlone(v *state.View, k api.ServiceKey) {
+	if s, ok := v.Service(k); !ok || s.Override != nil {
+		return
+	}
+	var first api.ProcessID
+	for p := range v.LiveOf(k) {
+		if spec, ok := v.Spec(p.Release, p.Service); !ok || p.Kind != api.KindService || !oneOnAVolume(spec) {
+			continue
+		}
+		if first != "" {
+			w.fail("%s and %s of %s are live on one volume", first, p.ID, k)
+		}
+		first = p.ID
+	}
 }
 
 // checkMinimum: without faults, no service has fewer ready copies than the minimum of its rollout.

@@ -339,7 +339,7 @@ func (w *World) deploy(app api.AppName, b Behaviour, spec api.ServiceSpec) {
 		ServiceDigests: map[api.ServiceName]string{"resource-db": "same"},
 	}
 	if app == "app0" {
-		release.Services = append(release.Services, stateful(2))
+		release.Services = append(release.Services, stateful(2), withVolume())
 	}
 	if app == "app1" { // blue-green, which needs no requests
 		release.Services[0].Canary = &api.Canary{Shares: []int{100}, Pause: 10 * time.Second}

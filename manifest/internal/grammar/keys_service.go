@@ -142,6 +142,7 @@ func probeKeys() Keys {
 			"disable":  flag().v3(),
 			"port":     probePort().v3(),
 			"tcp":      flag().slipwayOnly(),
+			"ports":    flag().slipwayOnly(),
 			"host": matching("a host name such as www.example.org", func(s string) bool {
 				return values.Host(strings.ToLower(s)) && s[0] != '*'
 			}).slipwayOnly(),
@@ -180,6 +181,8 @@ func lifeKeys() Keys {
 			"strategy": oneOf("rolling", "blue-green").slipwayOnly(),
 			"canary":   listOf(percent(whole(1, 100))).or(percent(whole(1, 100))).slipwayOnly(),
 			"pause":    seconds(1, dayMax).slipwayOnly(),
+			"overlap":  flag().slipwayOnly(),
+			"watch":    seconds(1, 300).slipwayOnly(), // a deployment waits 600 for a ready copy
 			"metrics": tableOf(Keys{
 				"errors":       percent(matching("a number above 0, at most 100", values.Adjustment)),
 				"latency":      percent(whole(1, 10_000)),

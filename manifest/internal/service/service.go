@@ -18,7 +18,7 @@ type Loader struct {
 	*tree.Report
 	Dialect grammar.Dialect // whose defaults apply
 	// The others are options of manifest.Load.
-	AllowPrivileged, Steady, Awake, Inward bool
+	AllowPrivileged, Steady, Awake, Inward, Unwatched bool
 	// HiddenHosts is set if a host name comes from the environment.
 	HiddenHosts bool
 }
@@ -56,7 +56,8 @@ func (l *Loader) Read(f tree.Field) api.ServiceSpec {
 	l.devices(spec, n)
 	l.deployment(spec, n)
 	l.canary(spec, n.Get("deployment"))
-	l.probes(spec, n) // after scale: a GPU changes the defaults
+	l.probes(spec, n)      // after scale: a GPU changes the defaults
+	l.replacement(spec, n) // after probes
 	l.placement(spec, n)
 	l.security(spec, n)
 	return *spec

@@ -88,6 +88,9 @@ func (s Processes) Scale(ctx context.Context, r *pb.ScaleRequest) (*pb.Document,
 	if override != nil {
 		override.Author, override.At = req.Actor, s.Cfg.Now()
 	}
+	if err := checkResize(v, a, spec, override); err != nil {
+		return nil, pb.Error(err)
+	}
 	if _, err := s.Propose(ctx, req, "scale", state.SetScale{Key: key, Override: override, Keep: true}); err != nil {
 		return nil, pb.Error(err)
 	}
@@ -193,6 +196,9 @@ func (s Processes) Restart(ctx context.Context, r *pb.ServiceRequest) (*pb.Empty
 			return nil, pb.Error(api.Errorf(api.CodeConflict, "a restart cannot help: %s", loss))
 		}
 		services = []api.ServiceSpec{*spec}
+	}
+	if err := checkRestart(v, a, services); err != nil {
+		return nil, pb.Error(err)
 	}
 	req := s.Request(ctx, r.GetRequestId())
 	for i := range services {

@@ -22,6 +22,7 @@ func (s Releases) options(o manifest.Options) manifest.Options {
 	o.Plain = s.Cfg.Store.View().Format() < filesFormat
 	o.Awake = s.Cfg.Store.View().Format() < sleepFormat
 	o.Inward = s.Cfg.Store.View().Format() < state.FormatBalancers
+	o.Unwatched = s.Cfg.Store.View().Format() < state.FormatVolumes
 	_, o.AWS = s.Cfg.Store.View().Cloud()
 	return o
 }

@@ -78,5 +78,5 @@ func (s Releases) notesOfBuild(b *api.Build) ([]string, error) {
 	if err != nil {
 		return nil, nil // it was refused for that
 	}
-	return notesOf(m, nil), nil
+	return notesOf(m), nil
 }

@@ -32,7 +32,7 @@ func (s Releases) Summarize(r *api.Release) (*core.ManifestSummary, error) {
 	}
 	if err == nil {
 		out.Commands, out.Notes, out.Unlinked = CommandsOf(m),
-			append(notesOf(m, r.Timers), unsupportedFeatures(m, r.Services)...), m.Unlinked()
+			slices.Concat(notesOf(m), idleTimers(m, r.Timers), unsupportedFeatures(m, r.Services)), m.Unlinked()
 	}
 	s.Summaries.Keep(r.ID, out)
 	return out, nil
@@ -72,6 +72,12 @@ func unsupportedFeatures(m *manifest.Manifest, made []api.ServiceSpec) (out []st
 		if wants.Certificate != "" && made[at].Certificate == "" {
 			without = append(without, "its certificate")
 		}
+		if wants.Overlap && !made[at].Overlap {
+			without = append(without, "deployment.overlap")
+		}
+		if wants.Watch != made[at].Watch {
+			without = append(without, "deployment.watch")
+		}
 		if len(without) > 0 {
 			out = append(out,
 				fmt.Sprintf("service %s starts without %s, which the rack did not support when this release was created; finish the upgrade of the rack, if there is one (slipway rack upgrade), and deploy again",
@@ -81,9 +87,13 @@ func unsupportedFeatures(m *manifest.Manifest, made []api.ServiceSpec) (out []st
 	return out
 }
 
-// notesOf lists what a manifest asks for and the rack does not support. runs are the timers of its release.
-func notesOf(m *manifest.Manifest, runs []api.Timer) []string {
-	out := slices.Concat(m.Notes(), m.Undelivered(), m.Lost(), wrongQueries(m))
+// notesOf lists what a manifest asks for and the rack does not support.
+func notesOf(m *manifest.Manifest) []string {
+	return slices.Concat(m.Notes(), m.Undelivered(), m.Lost(), wrongQueries(m))
+}
+
+// idleTimers lists the timers of a manifest that its release does not have. runs are those that it has.
+func idleTimers(m *manifest.Manifest, runs []api.Timer) (out []string) {
 	for _, t := range m.Timers {
 		if !slices.ContainsFunc(runs, func(r api.Timer) bool { return r.Name == t.Name }) {
 			out = append(out,

@@ -9,13 +9,9 @@ import (
 	"slipway/server/steps"
 )
 
-const (
-	// minReadyTime is how long a process without a health check must run before it counts as ready.
-	minReadyTime = 2 * time.Second
-	// drainSlack is how much longer than the drain limit a process gets. At the limit, routers end the remaining
-	// requests cleanly and report it, but their time starts only when they get the new table.
-	drainSlack = 3 * time.Second
-)
+// drainSlack is how much longer than the drain limit a process gets. At the limit, routers end the remaining requests
+// cleanly and report it, but their time starts only when they get the new table.
+const drainSlack = 3 * time.Second
 
 // Step handles the apps that changed, or all apps if a router acknowledged something.
 func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
@@ -27,6 +23,7 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 	var moves state.SetDesired
 	for _, a := range steps.Apps(v, ch) {
 		routes := routesOf(v, a.Name)
+		wake = steps.Sooner(wake, hold(v, a, routes, in.Now))
 		if !same(routes, v.Routes(a.Name)) {
 			cmds = append(cmds, change(v, a.Name, routes))
 		}
@@ -130,9 +127,10 @@ func (p *pass) isReady(q *api.Process) bool {
 		return true
 	}
 	spec, ok := p.spec(q)
-	if ok && (spec.Port.Number == 0 || spec.Health.Disabled) {
-		// The only proof that it works is that it keeps running.
-		if at := q.Observed.Started.Add(minReadyTime); p.in.Now.Before(at) {
+	if ok && q.ReadyAt.IsZero() && spec.Watched() > 0 {
+		// Without a check, the only proof that it works is that it keeps running. The node's clock may be behind, and a new
+		// leader may not have heard of its end yet.
+		if at := p.in.Since(q.Observed.Started, q.Created).Add(spec.Watched()); p.in.Now.Before(at) {
 			p.wake = steps.Sooner(p.wake, at)
 			return false
 		}

@@ -142,10 +142,10 @@ func TestARouterThatIsDownIsNotWaitedFor(t *testing.T) {
 func TestAProcessWithoutACheckHasToStay(t *testing.T) {
 	w := newRack(t, api.ServiceSpec{Name: "worker"})
 	w.process("a", "worker", api.HealthHealthy)
-	if wake := w.expectIdle("it has just started"); !wake.Equal(w.now.Add(minReadyTime)) {
-		t.Errorf("wakes at %s, want %s", wake, w.now.Add(minReadyTime))
+	if wake := w.expectIdle("it has just started"); !wake.Equal(w.now.Add(api.WatchDefault)) {
+		t.Errorf("wakes at %s, want %s", wake, w.now.Add(api.WatchDefault))
 	}
-	w.now = w.now.Add(minReadyTime)
+	w.now = w.now.Add(api.WatchDefault)
 	w.step()
 	if !w.get("a").Ready {
 		t.Error("it stayed, it is not ready")

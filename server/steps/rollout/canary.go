@@ -34,7 +34,7 @@ func (p *pass) next(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	}
 	at := slices.IndexFunc(p.canaries, func(s api.CanaryStep) bool { return s.Service == name })
 	switch {
-	case at >= 0 && runs && p.open(&p.canaries[at], release):
+	case at >= 0 && runs && !before.Singleton && p.open(&p.canaries[at], release):
 		return p.both(svc, spec, release, p.canaries[at].Step), false
 	case at >= 0:
 		return p.want(svc, release)

@@ -30,6 +30,9 @@ type failureCounts struct {
 
 // failure returns why a deployment has failed, or nil if it can still succeed.
 func (p *pass) failure(d *api.Deployment) *api.Failure {
+	if f := p.irreplaceable(d); f != nil {
+		return f
+	}
 	t := failureCounts{map[api.ServiceName]int{}, map[string]int{}, map[api.ServiceName]int{}}
 	for _, q := range p.unready(d.Release) {
 		if q.Created.Before(d.Created) {
@@ -47,6 +50,22 @@ func (p *pass) failure(d *api.Deployment) *api.Failure {
 		}
 		if f != nil {
 			return f
+		}
+	}
+	return nil
+}
+
+// irreplaceable returns a failure if the deployment would stop a copy whose successor cannot start.
+func (p *pass) irreplaceable(d *api.Deployment) *api.Failure {
+	for svc := range p.v.Services(p.app.Name) {
+		name := svc.Key.Service
+		spec, ok := p.v.Spec(d.Release, name)
+		if !ok || len(spec.Volumes) == 0 ||
+			slices.ContainsFunc(svc.Want, func(w api.Want) bool { return w.Release == p.sourceRelease(name, d.Release) }) {
+			continue
+		}
+		if why := steps.NoSuccessor(p.v, svc, spec, d.Release); why != "" {
+			return &api.Failure{Service: name, Reason: fmt.Sprintf("%s cannot be replaced and keeps running: %s", name, why)}
 		}
 	}
 	return nil
@@ -136,7 +155,10 @@ func (p *pass) tolerated(q *api.Process, spec *api.ServiceSpec) int {
 	if !ok {
 		return 0
 	}
-	return boundsOf(spec, p.scale(svc, spec)).missing
+	if b := boundsOf(spec, p.scale(svc, spec)); !b.alone {
+		return b.missing
+	}
+	return 0 // no other copy serves
 }
 
 // healthyDeadline returns how long a started copy may take to become healthy.

@@ -21,6 +21,7 @@ type tally struct {
 	others       []api.Want     // what Want has of other releases, the most ready first
 	readyOf      map[api.ReleaseID]int
 	staleReady   int
+	singleton    bool // one of the old copies is a singleton
 }
 
 // stale returns why a copy of the release in force must be replaced by another one of the same release, or "" if it
@@ -34,6 +35,15 @@ func (p *pass) stale(svc *api.Service, spec *api.ServiceSpec, q *api.Process) st
 		return "node " + node + " is draining"
 	}
 	return ""
+}
+
+// singletonsMax is how many old copies are searched for a singleton. Nothing starts beside one, so it is among the
+// first.
+const singletonsMax = 4
+
+func (p *pass) isSingleton(release api.ReleaseID, service api.ServiceName) bool {
+	spec, ok := p.v.Spec(release, service)
+	return ok && spec.Singleton
 }
 
 func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
@@ -52,7 +62,9 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 		}
 		switch {
 		case q.Release != release:
-			t.old++
+			if t.old++; t.old <= singletonsMax {
+				t.singleton = t.singleton || p.isSingleton(q.Release, q.Service)
+			}
 		case stale:
 			t.old++
 			if running {
@@ -109,7 +121,13 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		return svc.Want, false
 	}
 	t := p.tally(svc, of)
+	if t.old > t.leaving && steps.NoSuccessor(p.v, svc, spec, release) != "" {
+		return svc.Want, false
+	}
 	b := boundsOf(spec, n)
+	if t.singleton {
+		b = inTurn(n)
+	}
 	b.missing = p.allowedMissing(svc, of, t, b)
 	wantNew, wantOld := b.next(t.fresh, t.ready, t.old-t.leaving, t.leaving)
 	var old []api.Want

@@ -26,12 +26,16 @@ const app api.AppName = "shop"
 //	        [hooks]                 "web" runs a command before and one after each deployment; they take 2 s
 //	        [timer=<word>]          a timer, as @hourly, of the service "web"; a run takes as long as task= says
 //	        [canary=(5,50,10s)]     the clients of "web" move share by share
+//	        [volume] [overlap]      the services have a volume; a new copy may start beside the old one all the same
+//	        [watch=<seconds>]       how long a new copy must run before it is ready; 0 is the default of a manifest.
+//	                                Without it, 2 for services other than "web", which have no health check
 //	        [idle]                  the services may have no copy
 //	sleep <service> · wake <service>   the last copy of a service stops, or a request waits for one
 //	traffic <old>/<errors> <new>/<errors>   what routers count of both releases each second, from now on
 //	continue                        a user lets the next share begin
 //	promote <name> · cancel · scale <service>=<n> · restart <service> · stop <service> <slot>
 //	down <node> · up <node> · reboot <node> · drain <node> · undrain <node> · elect · delete
+//	cordon <node> · uncordon <node>
 //	build                           a build is asked for
 //	run <duration>                  time passes
 //	show                            what is alive, wanted and routed
@@ -111,6 +115,9 @@ func (r *Rack) playNode(t *testing.T, cmd string, id api.NodeID) {
 	case "drain", "undrain":
 		drain := cmd == "drain"
 		r.apply("ann", state.UpdateNode{Node: id, Draining: &drain})
+	case "cordon", "uncordon":
+		cordon := cmd == "cordon"
+		r.apply("ann", state.UpdateNode{Node: id, Cordoned: &cordon})
 	case "elect":
 		r.leader, r.beats, r.changes = r.now, map[api.NodeID]time.Time{}, state.Everything()
 	default:
@@ -126,8 +133,8 @@ func key(service string) api.ServiceKey {
 func (r *Rack) release(t *testing.T, name string, args []datadriven.CmdArg) {
 	id := r.ids.Release()
 	r.names[string(id)], r.releases[name] = name, id
-	s, minimum, maximum, memory := script{boot: 300 * time.Millisecond, task: 2 * time.Second}, 50, 200, 128
-	base := api.ServiceSpec{}
+	s, memory := script{boot: 300 * time.Millisecond, task: 2 * time.Second}, 128
+	base := api.ServiceSpec{Minimum: 50, Maximum: 200, Watch: -1}
 	var services []api.ServiceSpec
 	digests := map[api.ServiceName]string{}
 	var timers []api.Timer
@@ -136,7 +143,7 @@ func (r *Rack) release(t *testing.T, name string, args []datadriven.CmdArg) {
 		case "behave":
 			s = behaviour(t, a.Vals)
 		case "bounds":
-			if _, err := fmt.Sscanf(a.Vals[0], "%d/%d", &minimum, &maximum); err != nil {
+			if _, err := fmt.Sscanf(a.Vals[0], "%d/%d", &base.Minimum, &base.Maximum); err != nil {
 				t.Fatal(err)
 			}
 		case "mem":
@@ -153,36 +160,58 @@ func (r *Rack) release(t *testing.T, name string, args []datadriven.CmdArg) {
 			timers = append(timers, timer(t, a.Vals))
 		case "canary":
 			base.Canary = canary(t, a.Vals)
-		case "idle":
-			base.Scale = api.Scale{Max: 1, Idle: 10 * time.Minute}
-		case "agent":
-			base.Agent = true
-		case "singleton":
-			base.Singleton = true
+		case "watch":
+			base.Watch = api.Seconds(number(t, a.Vals[0]))
+		case "idle", "agent", "singleton", "volume", "overlap":
+			switchOn(&base, a.Key)
 		default:
 			count := number(t, a.Vals[0])
 			services = append(services, api.ServiceSpec{Name: api.ServiceName(a.Key), Scale: api.Scale{Count: count}})
 		}
 	}
 	for i := range services {
-		spec := &services[i]
-		spec.Agent, spec.Singleton, spec.Minimum, spec.Maximum = base.Agent, base.Singleton, minimum, maximum
-		spec.Scale.Max, spec.Scale.Idle = base.Scale.Max, base.Scale.Idle
-		spec.Scale.Ask = api.Amount{CPU: 100, Memory: api.Bytes(memory) * api.MiB}
-		spec.Health = api.Health{Path: "/", Grace: 5 * time.Second, Interval: 5 * time.Second, Timeout: 4 * time.Second}
-		spec.Drain, spec.Grace = 10*time.Second, 5*time.Second
-		if strings.HasPrefix(string(spec.Name), "resource-") {
-			spec.Resource = "postgres"
-		}
-		if strings.HasPrefix(string(spec.Name), "web") {
-			spec.Port, spec.Resources = api.Port{Number: 80, Scheme: api.SchemeHTTP}, base.Resources
-			spec.Hooks, spec.Canary = base.Hooks, base.Canary
-		}
+		complete(&services[i], &base, memory)
 	}
 	r.scripts[id] = s
 	r.apply("ann",
 		state.CreateRelease{Release: api.Release{ID: id, App: app, Services: services,
 			ServiceDigests: digests, Timers: timers}})
+}
+
+// complete gives a service what the options of its release say.
+func complete(spec, base *api.ServiceSpec, memory int) {
+	spec.Agent, spec.Singleton, spec.Minimum, spec.Maximum = base.Agent, base.Singleton, base.Minimum, base.Maximum
+	spec.Scale.Max, spec.Scale.Idle = base.Scale.Max, base.Scale.Idle
+	spec.Scale.Ask = api.Amount{CPU: 100, Memory: api.Bytes(memory) * api.MiB}
+	spec.Health = api.Health{Path: "/", Grace: 5 * time.Second, Interval: 5 * time.Second, Timeout: 4 * time.Second}
+	spec.Drain, spec.Grace = 10*time.Second, 5*time.Second
+	if strings.HasPrefix(string(spec.Name), "resource-") {
+		spec.Resource = "postgres"
+	}
+	if strings.HasPrefix(string(spec.Name), "web") {
+		spec.Port, spec.Resources = api.Port{Number: 80, Scheme: api.SchemeHTTP}, base.Resources
+		spec.Hooks, spec.Canary = base.Hooks, base.Canary
+	}
+	spec.Volumes, spec.Overlap, spec.Watch = base.Volumes, base.Overlap, max(0, base.Watch)
+	if base.Watch < 0 && spec.Port.Number == 0 {
+		spec.Watch = 2 * time.Second
+	}
+}
+
+// switchOn applies an option of a release that has no value.
+func switchOn(spec *api.ServiceSpec, option string) {
+	switch option {
+	case "idle":
+		spec.Scale = api.Scale{Max: 1, Idle: 10 * time.Minute}
+	case "agent":
+		spec.Agent = true
+	case "singleton":
+		spec.Singleton = true
+	case "volume":
+		spec.Volumes = []api.Volume{{Name: "data", Path: "/data"}}
+	case "overlap":
+		spec.Overlap = true
+	}
 }
 
 // timer reads a schedule, and optionally what happens if the last run has not ended, parallelCount and the time zone.
