@@ -23,10 +23,32 @@ func (r *Router) retireLocked(next *routes.Table, now time.Time) {
 	}
 }
 
+// awaitedEvery is how often an awaited target is searched for requests that have become tunnels meanwhile.
+const awaitedEvery = 250 * time.Millisecond
+
+// awaitLocked marks the targets of the old table whose service has no others now, and holds its requests. Their tunnels
+// close at once: these never end by themselves, so all clients would wait for the drain limit.
+func awaitLocked(old, next *routes.Table) {
+	if len(next.Asleep) == 0 {
+		return
+	}
+	last := map[api.ProcessID]bool{}
+	for _, route := range old.Spec.Routes {
+		if next.Asleep[route.Key] != nil {
+			for _, t := range route.Targets {
+				last[t.Process] = true
+			}
+		}
+	}
+	for id, tg := range old.Targets {
+		tg.Awaited = last[id.Process]
+	}
+}
+
 // reviveLocked registers the targets of the new table. Those that were draining get requests again.
 func (r *Router) reviveLocked(next *routes.Table) {
 	for id, tg := range next.Targets {
-		tg.Drain = next.Drains[id]
+		tg.Drain, tg.Awaited = next.Drains[id], false
 		r.known[id] = tg
 		if tg.IsRetired() {
 			tg.Revive()
@@ -55,7 +77,7 @@ func (r *Router) drainLoop(ctx context.Context) error {
 // removeDrained removes the targets that have drained or reached their deadline. It returns the earliest deadline of
 // the others, or zero if there are none.
 func (r *Router) removeDrained(now time.Time) (next time.Time) {
-	var over []*targets.Target
+	var over, awaited []*targets.Target
 	r.mu.Lock()
 	for tg, limit := range r.drains {
 		switch {
@@ -64,6 +86,9 @@ func (r *Router) removeDrained(now time.Time) (next time.Time) {
 		case !now.Before(limit):
 			r.logger.Warn("target reached its drain limit", "process", tg.ID.Process, "in_flight", tg.InFlight())
 		default:
+			if tg.Awaited {
+				awaited, limit = append(awaited, tg), now.Add(min(awaitedEvery, limit.Sub(now)))
+			}
 			if next.IsZero() || limit.Before(next) {
 				next = limit
 			}
@@ -74,6 +99,9 @@ func (r *Router) removeDrained(now time.Time) (next time.Time) {
 		over = append(over, tg)
 	}
 	r.mu.Unlock()
+	for _, tg := range awaited {
+		tg.CloseTunnels()
+	}
 	for _, tg := range over {
 		tg.CloseTunnels()
 		tg.Sweep(now.Add(time.Hour))

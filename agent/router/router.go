@@ -338,6 +338,7 @@ func (r *Router) install(spec api.RouteTable) {
 	if old := r.table.Swap(next); old != nil {
 		old.Gates.Open(next.Gates)
 		old.Asleep.Open(next.Asleep)
+		awaitLocked(old, next)
 	}
 	r.retireLocked(next, time.Now())
 	r.compiler.Metrics.Keep(spec)

@@ -260,3 +260,25 @@ func TestShutdown(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestWebSocketsDoNotDelayASuccessor: while requests wait for the next copy, the sockets of the last one are closed long
+// before its drain limit, so that it can stop.
+func TestWebSocketsDoNotDelayASuccessor(t *testing.T) {
+	t.Parallel()
+	g := newRig(t)
+	old, none := routeTo(echo(t)), routeTo()
+	old.Drain, none.Wakes = time.Hour, true
+	g.apply(old)
+	c := g.socket()
+	expectEcho(t, c, "hello")
+	g.apply(none)
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+	if _, _, err := c.Read(ctx); websocket.CloseStatus(err) != websocket.StatusGoingAway {
+		t.Errorf("the socket ended with %v, want status 1001", err)
+	}
+	eventually(t, "the copy has drained", func() (bool, string) {
+		st, err := g.client.Status(t.Context())
+		return err == nil && len(st.Draining) == 0, fmt.Sprint(st.Draining, err)
+	})
+}

@@ -48,6 +48,8 @@ type Target struct {
 	drainWake chan<- struct{}
 	// Drain is the drain limit of the last table that had the target. Guarded by Router.mu.
 	Drain time.Duration
+	// Awaited means that it drains, and new requests wait for its successor. Guarded by Router.mu.
+	Awaited bool
 	// Reuse decides whether an idle connection may be reused.
 	Reuse Policy
 
