@@ -3,26 +3,12 @@ package propose
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"slipway/api"
 )
-
-// exposed returns the port of a Dockerfile that the app has.
-func (l *look) exposed(name, text string) int {
-	l.decide("the image", name)
-	found := regexp.MustCompile(`(?mi)^\s*EXPOSE\s+(\d+)`).FindAllStringSubmatch(text, -1)
-	if len(found) == 0 {
-		l.check("%s has no EXPOSE: set the port of web in slipway.yml, if it answers requests", name)
-		return 0
-	}
-	port, _ := strconv.Atoi(found[len(found)-1][1]) // digits only
-	l.decide("port "+strconv.Itoa(port), "EXPOSE in "+name)
-	return port
-}
 
 // procfile reads the process types of a Procfile.
 func (l *look) procfile() error {

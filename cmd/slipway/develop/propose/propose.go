@@ -58,6 +58,9 @@ type look struct {
 	listens         bool
 	volumes         []string
 	workers         []Service
+	// dockerfile is the name of the app's own Dockerfile, and declared has its volumes.
+	dockerfile string
+	declared   []string
 }
 
 // Look proposes files for the app in a directory. program is the program to run if a Go module has several; "" if it
@@ -85,6 +88,7 @@ func Look(files fs.FS, program string) (*Proposal, error) {
 			return nil, err
 		}
 	}
+	l.keepDeclared()
 	slices.Sort(l.Environment)
 	l.Environment = slices.Compact(l.Environment)
 	l.Ignore = strings.Join(l.ignore, "\n") + "\n"
@@ -97,7 +101,9 @@ func (l *look) image(program string) (Service, error) {
 	web := Service{Name: "web"}
 	for _, name := range []string{"Dockerfile", "dockerfile"} {
 		if text := l.read(name); text != "" {
-			web.Port = l.exposed(name, text)
+			l.decide("the image", name)
+			d := declaredBy(text)
+			web.Port, l.dockerfile, l.declared = l.exposed(name, d.ports), name, d.volumes
 			if l.has("config/application.rb") {
 				l.railsImage(text)
 			}
