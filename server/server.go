@@ -234,7 +234,7 @@ func (s *Server) openServices() (err error) {
 		Callers: callers{}, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
 		Version: s.cfg.Version, AllowPrivileged: s.cfg.AllowPrivileged, Servers: s.store.Servers, Members: s,
 		SpreadImage: s.spreadImage, Backup: s.Backup,
-		ImageEnv:     s.registry.Env,
+		ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
 		Balancers: s.dispatch.Balancers, Canaries: s.canaries,
 		History:          s.history.Read,

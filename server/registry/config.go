@@ -4,19 +4,41 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 
 	imagespec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"slipway/api"
 )
 
 // Env returns the variables that an image sets, as NAME=value. It first copies missing content from the peers.
 func (r *Registry) Env(ctx context.Context, repo, dgst string) ([]string, error) {
+	if err := r.Replicate(ctx, repo, dgst); err != nil {
+		return nil, err
+	}
+	config, err := r.imageConfig(ctx, repo, dgst)
+	return config.Env, err
+}
+
+// Volumes returns the paths that an image on this server declares with VOLUME, sorted.
+func (r *Registry) Volumes(ctx context.Context, image api.Image) ([]string, error) {
+	config, err := r.imageConfig(ctx, image.Repository, image.Digest)
+	return slices.Sorted(maps.Keys(config.Volumes)), err
+}
+
+// imageConfig reads the configuration of an image on this server.
+func (r *Registry) imageConfig(ctx context.Context, repo, dgst string) (none imagespec.ImageConfig, err error) {
 	desc, _, err := r.parts(ctx, repo, dgst)
 	if err != nil {
-		return nil, err
+		return none, err
+	}
+	if desc.Size > int64(documentMax) {
+		return none, api.Errorf(api.CodeExhausted, "the configuration of image %s is larger than %s", dgst, documentMax)
 	}
 	repository, err := r.repository(ctx, repo)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	text, err := repository.Blobs(ctx).Get(ctx, desc.Digest)
 	var image imagespec.Image
@@ -24,7 +46,7 @@ func (r *Registry) Env(ctx context.Context, repo, dgst string) ([]string, error)
 		err = json.Unmarshal(text, &image)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the configuration of image %s: %w", dgst, err)
+		return none, fmt.Errorf("read the configuration of image %s: %w", dgst, err)
 	}
-	return image.Config.Env, nil
+	return image.Config, nil
 }

@@ -50,6 +50,9 @@ func (r *Registry) Archive(ctx context.Context, repo string, images []TaggedImag
 }
 
 func (a *Archive) add(ctx context.Context, image TaggedImage) (archiveEntry, error) {
+	if err := a.registry.Replicate(ctx, a.repo, image.Digest); err != nil {
+		return archiveEntry{}, err
+	}
 	config, layers, err := a.registry.parts(ctx, a.repo, image.Digest)
 	if err != nil {
 		return archiveEntry{}, err
@@ -66,14 +69,15 @@ func (a *Archive) add(ctx context.Context, image TaggedImage) (archiveEntry, err
 	return entry, nil
 }
 
-// parts returns the configuration and layers of an image, for the platform of this machine if it has several.
+// parts returns the configuration and layers of an image on this server; of several platforms, this machine's.
 func (r *Registry) parts(
 	ctx context.Context, repo, dgst string,
 ) (config imagespec.Descriptor, layers []imagespec.Descriptor, err error) {
-	if err := r.Replicate(ctx, repo, dgst); err != nil {
-		return config, nil, err
+	d, err := digest.Parse(dgst)
+	if err != nil {
+		return config, nil, api.Errorf(api.CodeInvalid, "digest %s: %w", clipName(dgst), err)
 	}
-	manifest, err := r.localManifest(ctx, repo, digest.Digest(dgst))
+	manifest, err := r.localManifest(ctx, repo, d)
 	if err != nil {
 		return config, nil, fmt.Errorf("read the manifest: %w", err)
 	}

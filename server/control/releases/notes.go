@@ -19,7 +19,7 @@ func (s Releases) ReleaseNotes(r *api.Release) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(read.Notes, renameNotes(s.Cfg.Store.View(), r)), nil
+	return slices.Concat(read.Notes, renameNotes(s.Cfg.Store.View(), r), s.unkeptVolumes(r)), nil
 }
 
 // checkLinks refuses a release with a service that uses a resource but gets no address for it, because the service
