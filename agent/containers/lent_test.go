@@ -26,6 +26,7 @@ func TestOneOffsGetTheVolumesOfTheirService(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			engine, _ := newEngine(t)
+			engine.Privileged = true // for the path of the host
 			mounts := func(a *api.Assignment) []runtime.Mount {
 				a.Grant, a.Spec = nil, c.spec
 				if _, err := engine.Create(t.Context(), a); err != nil {
