@@ -141,7 +141,7 @@ func requestsWaitForTheSuccessor(t *testing.T, r *rack) {
 // refusedWithoutASuccessor: nothing stops a copy whose successor could not start, and the advice helps.
 func refusedWithoutASuccessor(t *testing.T, r *rack, app string) {
 	before := r.copyOf(app, "web")
-	node := document[[]api.NodeInfo](r, "nodes", "--json")[0].Node.Name
+	node := document[[]struct{ Name string }](r, "nodes", "--json")[0].Name
 	refused := func(says string, command ...string) {
 		t.Helper()
 		if out, code := r.Slipway(append(command, "-a", app)...); code == 0 || !strings.Contains(out, says) {
