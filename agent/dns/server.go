@@ -61,11 +61,13 @@ const packetMax = time.Hour
 func (s *Server) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, network := range []string{"udp", "tcp"} {
-		server := &dns.Server{Addr: s.addr, Net: network, Handler: s}
+		settled, settle := context.WithCancel(context.Background()) // it has started, or failed to
+		server := &dns.Server{Addr: s.addr, Net: network, Handler: s, NotifyStartedFunc: settle}
 		if network == "udp" {
 			server.ReadTimeout = packetMax
 		}
 		group.Go(func() error {
+			defer settle()
 			if err := server.ListenAndServe(); err != nil && ctx.Err() == nil {
 				return fmt.Errorf("answer names on %s/%s: %w", s.addr, network, err)
 			}
@@ -73,8 +75,8 @@ func (s *Server) Run(ctx context.Context) error {
 		})
 		group.Go(func() error {
 			<-ctx.Done()
-			// If the server never started, there is nothing to stop.
-			_ = server.Shutdown()
+			<-settled.Done()      // Shutdown does not stop a server that is about to start
+			_ = server.Shutdown() // fails if it never started
 			return nil
 		})
 	}
