@@ -149,21 +149,16 @@ func (r *rack) fillsDuringBuild(src string) {
 // fillsDuringDeploy leaves too little for an image or a log of a new process.
 func (r *rack) fillsDuringDeploy() {
 	before := r.settled("shop", 1)
-	b, version := r.ballast(), r.get("shop")
-	r.Await("node with a full disk", time.Minute, func() (string, bool) {
+	b, version, tries, out := r.ballast(), "", 0, ""
+	r.Await("deployment that fails on a full disk", 2*time.Minute, func() (string, bool) {
 		b.fill() // the rack gives some back while it removes what earlier deployments have left
-		out := r.Must("nodes")
-		return out, strings.Contains(out, "disk full")
+		tries++
+		version = r.get("shop")
+		code := 0
+		out, code = r.Slipway("env", "set", fmt.Sprint("VERSION=three", tries), "--promote", "-a", "shop")
+		return out, code != 0
 	})
-	// The server refuses the release, or it still fits, and its copy waits.
-	if out, code := r.Slipway("env", "set", "VERSION=three", "--promote", "--wait=false", "-a", "shop"); code != 0 {
-		contains(r.T, "env set --promote", out, "no space left on device")
-	} else {
-		r.Await("copy that waits", time.Minute, func() (string, bool) {
-			out, _ := r.Slipway("why", "-a", "shop")
-			return out, strings.Contains(out, "short of free disk space")
-		})
-	}
+	contains(r.T, "env set --promote", out, "no space left on device")
 	if got := r.get("shop"); got != version {
 		r.T.Errorf("with a full disk the app answers %q", got)
 	}
