@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
 
-var recoveries = flag.Bool("recoveries", false, "run TestRecoveries, which takes five minutes")
+var recoveries = flag.Bool("recoveries", false, "run TestRecoveries and TestBackToTheLastRelease, which take five minutes")
 
 // TestRecoveries does one damage after another to a rack, and types what docs/operate.md advises. After each, the app
 // has its file, and the rack takes changes.
@@ -234,4 +235,44 @@ func (r *rack) restored() {
 	r.hasNote()
 	r.says("ps -a notes", string(before))
 	r.says("rack servers", fresh.Name())
+}
+
+// TestBackToTheLastRelease: after an upgrade is finished, the backup from before is restored with the old version, at
+// the address of the old server.
+func TestBackToTheLastRelease(t *testing.T) {
+	if !*recoveries {
+		t.Skip("run it with -recoveries")
+	}
+	present, released := programs.Need(t), programs.LastRelease().Programs(t)
+	r := start(t, released, 1, 1)
+	r.notes()
+	server, node, before := r.Servers()[0], r.Nodes()[0], r.only("notes", "")
+	backup, key := filepath.Join(r.Dir, "rack.backup"), filepath.Join(r.Dir, "backup.key")
+	r.must(os.WriteFile(key, []byte("correct horse battery staple\n"), 0o600))
+	r.Must("rack", "backup", backup, "--passphrase-file", key)
+	install := func(p *rig.Part, bin string) {
+		p.Stop()
+		p.Use(bin)
+		r.must(p.Start())
+	}
+	install(server, present)
+	install(node, present)
+	r.Tools = present
+	r.Await("end of the upgrade", time.Minute, func() (string, bool) {
+		out, code := r.Slipway("rack", "upgrade", "--finish")
+		return out, code == 0
+	})
+	r.says("nodes info node1", " % used") // which the old format has no room for
+
+	install(node, released)
+	logged := len(server.Output())
+	install(server, released)
+	r.logs(server, logged, "go back for good with a backup")
+	server.Stop()
+	r.must(os.RemoveAll(server.Data))
+	r.slipwayd(server, "restore", backup, "--passphrase-file", key, "--dir", server.Data, "--advertise", server.Host.Addr().String())
+	r.must(server.Start())
+	r.Tools = released
+	r.hasNote()
+	r.says("ps -a notes", string(before))
 }
