@@ -88,7 +88,7 @@ var Mutants = []Mutant{
 		"if !b.IsZero() && b.Before(a) {", scenario("TestNodeLossMovesCopies")},
 	{"two copies of a singleton", "scheduler/schedule.go", "case d.singleton && d.alive > 0:",
 		"case d.singleton && d.alive > 1:", property("./scheduler", "TestPlansAreSafe")},
-	{"two copies on one volume", "api/replace.go", "count <= 1 && !s.Agent", "count < 1 && !s.Agent",
+	{"two copies on one volume", "server/steps/rollout/pace.go", "case spec.Alone(n):", "case spec.Singleton:",
 		scenario("TestOneCopyHasItsVolumeAlone")},
 	{"a successor does not wait for the volume", "scheduler/schedule.go", "case d.guarded && d.alive > 0:",
 		"case d.guarded && d.alive > 1:", scenario("TestOneCopyHasItsVolumeAlone")},
