@@ -64,7 +64,7 @@ func (a *atAWS) movesDatabases() {
 	}
 	orders(`CREATE EXTENSION pgcrypto; CREATE TABLE orders (id serial, title text);
 		INSERT INTO orders (title) SELECT 'Emma' FROM generate_series(1, 1000)`, "")
-	stock(`CREATE TABLE books (title varchar(20)); INSERT INTO books VALUES ('Über'), ('a\nb');
+	stock(`ALTER DATABASE CHARACTER SET latin1; CREATE TABLE books (title varchar(20)); INSERT INTO books VALUES ('Über'), ('a\nb');
 		CREATE PROCEDURE seven() SELECT 7; SELECT @@character_set_database`, "latin1")
 	// In the console, the user is another one.
 	a.In("CREATE VIEW titles AS SELECT title FROM books; CREATE EVENT none ON SCHEDULE EVERY 1 DAY DO DELETE FROM books;\n"+
