@@ -116,7 +116,10 @@ func TestAServiceWaitsForItsDisk(t *testing.T) {
 // removed under them.
 func TestADrainLeavesWhatCannotMove(t *testing.T) {
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		r.must(r.UpdateNode(r.ctx, "n2", client.NodeChange{Cordoned: new(true)}))
+		r.await("the cordon of n2, once it has joined", time.Minute, func() bool {
+			_, err := r.UpdateNode(r.ctx, "n2", client.NodeChange{Cordoned: new(true)})
+			return err == nil
+		})
 		succeeded(r, r.deploy("shop", "resources: {database: {type: postgres}}\n"+manifest(1, volume)))
 		r.must(r.UpdateNode(r.ctx, "n2", client.NodeChange{Cordoned: new(false)}))
 		before := r.processes("shop")

@@ -26,6 +26,7 @@ services:
     resources: [database]
     scale: {cpu: 20, memory: 64}
     termination: {grace: 1}
+    deployment: {watch: 1}
 `
 
 // files is a service for numberedRows that has a volume.
@@ -37,6 +38,7 @@ const files = `  files:
     volumes: [uploads:/data]
     scale: {cpu: 20, memory: 32}
     termination: {grace: 1}
+    deployment: {watch: 1}
 `
 
 // source returns a directory with a manifest.
