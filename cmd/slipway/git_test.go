@@ -56,7 +56,7 @@ func TestGitPush(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, test := range map[string]func(repository){
-		"what is live": pushWhatIsLive, "one branch": pushOneBranch, "behind": pushFromBehind, "failure": pushThatFails,
+		"what is live": pushWhatIsLive, "one branch": pushOneBranch, "behind": pushFromBehind, "ci": pushFromCI, "failure": pushThatFails,
 		"surroundings": pushInOtherSurroundings, "rack": pushToItsRack, "hook": pushToAHook, "moved hook": repairAHook,
 		"sha256": func(r repository) {
 			r.sh(true, "rm -rf .git; git init -qb main --object-format=sha256; save one; slipway git remote; git push slipway main", "is live")
@@ -131,6 +131,18 @@ func pushFromBehind(r repository) {
 	second.sh(false, `printf '#!/bin/sh\ncd ../shop; slipway deploy\n' >.git/hooks/pre-push; chmod +x .git/hooks/pre-push
 		save five; git push slipway main`, "somebody has deployed shop since this push began")
 	r.runs("main", 5)
+}
+
+// pushFromCI pushes from a new shallow clone each time.
+func pushFromCI(r repository) {
+	const job = `rm -rf ../job; git clone -q --depth 1 --branch "$from" "file://$PWD" ../job; cd ../job
+		slipway git remote -a shop --branch main; git push slipway HEAD:refs/heads/main`
+	r.sh(true, "git branch first; from=main; "+job, "is live")
+	r.sh(true, "export GIT_COMMITTER_DATE=2001-01-01T00:00:00Z; save child; from=main; "+job, "is live")
+	r.sh(true, "save two; export GIT_COMMITTER_DATE=2090-01-01T00:00:00Z; save three; from=main; "+job, "is live")
+	r.runs("main", 3)
+	r.sh(false, "from=first; "+job, "git fetch --unshallow")
+	r.runs("main", 3)
 }
 
 func pushThatFails(r repository) {

@@ -2,7 +2,9 @@ package git
 
 import (
 	"context"
+	"strconv"
 	"strings"
+	"time"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -13,6 +15,7 @@ type live struct {
 	commit string // "" if there is none, or it is not known
 	// exact means that a push of this commit has nothing to do: the app runs just its files, and no service is down.
 	exact bool
+	built time.Time
 }
 
 // liveOf asks the rack which commit an app runs.
@@ -46,7 +49,8 @@ func liveOf(ctx context.Context, rack *client.Client, name api.AppName) (live, e
 	// A build with uncommitted files has the commit too, but not in its description.
 	words := strings.Fields(b.Description)
 	whole := len(words) > 1 && words[1] == b.GitSHA[:10]
-	return live{b.GitSHA, whole && d.Status.Ended() && app.Status != "deleting" && len(app.Down.All()) == 0}, nil
+	exact := whole && d.Status.Ended() && app.Status != "deleting" && len(app.Down.All()) == 0
+	return live{b.GitSHA, exact, b.Created}, nil
 }
 
 // objectFor returns what git is told that the branch points at; "" for nothing. Git refuses a push that lacks it, and
@@ -55,6 +59,8 @@ func liveOf(ctx context.Context, rack *client.Client, name api.AppName) (live, e
 func (s CLI) objectFor(ctx context.Context, l live, format string) (string, error) {
 	switch {
 	case (len(l.commit) == 64) != (format == "sha256"): // of another repository
+		return "", nil
+	case s.cutOff(ctx, l) && s.follows(ctx, "HEAD", l):
 		return "", nil
 	case l.commit == "" || l.exact || !s.has(ctx, l.commit):
 		return l.commit, nil
@@ -66,4 +72,23 @@ func (s CLI) objectFor(ctx context.Context, l live, format string) (string, erro
 func (s CLI) has(ctx context.Context, commit string) bool {
 	_, err := s.git(ctx, "cat-file", "-e", commit+"^{commit}")
 	return err == nil
+}
+
+// cutOff reports whether the repository is a shallow clone without the live commit. Git cannot tell then whether a push
+// contains it.
+func (s CLI) cutOff(ctx context.Context, l live) bool {
+	shallow, err := s.git(ctx, "rev-parse", "--is-shallow-repository")
+	return err == nil && shallow == "true" && l.commit != "" && !s.has(ctx, l.commit)
+}
+
+// follows reports whether a commit comes after the live one, as far as it shows without its history: it names that one
+// as a parent, or was made after that one was built.
+func (s CLI) follows(ctx context.Context, commit string, l live) bool {
+	object, err := s.git(ctx, "cat-file", "commit", commit)
+	if head, _, _ := strings.Cut(object, "\n\n"); err == nil && strings.Contains(head, "\nparent "+l.commit) {
+		return true
+	}
+	stamp, _ := s.git(ctx, "log", "-1", "--no-show-signature", "--format=%ct", commit) // "" is no number
+	seconds, err := strconv.ParseInt(stamp, 10, 64)
+	return err == nil && time.Unix(seconds, 0).After(l.built)
 }

@@ -128,6 +128,8 @@ func (s CLI) accept(
 		return err
 	case now.commit != told.commit:
 		return api.Errorf(api.CodeConflict, "somebody has deployed %s since this push began; push again", t.app)
+	case commit != "" && s.cutOff(ctx, now) && s.follows(ctx, "HEAD", now) && !s.follows(ctx, commit, now):
+		return api.Errorf(api.CodeConflict, "%s", lacks(t, now)) // git was not told of the live commit
 	case commit != "":
 		return s.deploy(ctx, rack, t, commit)
 	}
