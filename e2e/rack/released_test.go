@@ -265,6 +265,7 @@ func forgetPrograms(doc any) {
 		delete(doc, "version")
 		delete(doc, "disk") // what was free when the node started
 		delete(doc, "formats")
+		delete(doc, "changed") // a new agent may report more attributes
 		for _, v := range doc {
 			forgetPrograms(v)
 		}

@@ -1,0 +1,78 @@
+package rack
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/e2e/programs"
+	"slipway/e2e/rig"
+)
+
+// keeping is an app with all kinds of data: two databases, a volume and a timer.
+const keeping = storing + `    volumes: ["files:/files"]
+timers:
+  yearly: {schedule: "0 0 1 1 *", service: web, command: cat /files/kept}
+`
+
+// TestReleasedData: the databases, volumes, backups and timers of the last release go on in the present version. The
+// upgrade restarts nothing.
+func TestReleasedData(t *testing.T) {
+	t.Parallel()
+	present := programs.Need(t)
+	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.LastRelease().Programs(t)})
+	r.BaseImages("postgres", "redis")
+	d, src := &data{rack: r, app: "keeping"}, t.TempDir()
+	d.deploy(src, keeping)
+	d.sql("CREATE TABLE visits (id int PRIMARY KEY, page text)")
+	d.write(100)
+	d.Must("exec", "web", "-a", d.app, "--", "sh", "-c", "echo from before >/files/kept")
+	for _, resource := range []string{"database", "cache"} {
+		contains(t, "a backup of the release", d.Must("resources", "backup", resource, "-a", d.app), "proved")
+	}
+	backups, databases, all := d.backups(d.app), d.resources(), ids(d.live(d.app))
+
+	r.node.Stop()
+	r.node.Use(present)
+	r.Launch()
+	r.Tools = present
+	d.kept(databases, "the upgrade")
+	if said, code := d.Slipway("status"); code != 3 || !strings.Contains(said, "slipway rack upgrade") {
+		t.Errorf("an upgrade that is not finished: exit code %d\n%s", code, said)
+	}
+	d.restoresAll(backups, "before the end of the upgrade")
+	d.Must("rack", "upgrade", "--finish")
+	d.kept(databases, "the end of the upgrade")
+	if now := ids(d.live(d.app)); now != all {
+		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", all, now)
+	}
+
+	d.killResources()
+	d.check("the databases started again")
+	d.Must("restart", "web", "-a", d.app)
+	contains(t, "the volume", d.Must("exec", "web", "-a", d.app, "--", "cat", "/files/kept"), "from before")
+	d.Must("timers", "run", "yearly", "-a", d.app)
+	d.Await("output of the timer", 20*time.Second, func() (string, bool) {
+		log := d.Must("logs", "--no-follow", "-n", "100", "-s", "web", "-a", d.app)
+		return log, strings.Contains(log, "from before")
+	})
+	d.restoresAll(backups, "after the end of the upgrade")
+	d.deploy(src, keeping)
+	d.check("a deployment")
+	d.Await("end of all troubles", 20*time.Second, func() (string, bool) {
+		said, code := d.Slipway("status")
+		return said, code == 0
+	})
+}
+
+// restoresAll destroys the data of both databases, and brings them back from backups.
+func (d *data) restoresAll(backups []api.Backup, when string) {
+	d.T.Helper()
+	d.sql("DROP TABLE visits")
+	d.In("FLUSHALL\n").Must("resources", "console", "cache", "-a", d.app)
+	for _, b := range backups {
+		d.Must("resources", "restore", string(b.Resource), string(b.ID), "--yes", "-a", d.app)
+	}
+	d.check("a restore " + when)
+}
