@@ -10,7 +10,7 @@ LDFLAGS  = -s -w -X main.version=$(VERSION)
 export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
-.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init vm engine arm64 mutants generate fmt deb
+.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real vm engine arm64 mutants generate fmt deb
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/operate.md)
@@ -82,7 +82,7 @@ AXE = axe-core-4.14.1
 ## test: everything that CI runs; anew each time, for Go does not see that programs have changed which tests build
 test: export RAPID_SEED = 1# the same cases in each run; `make properties` looks for new ones
 test: install lint race
-	@scripts/install.sh rsyslogd
+	@scripts/install.sh rsyslogd mmdebstrap
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	GOGC=200 $(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -artifacts -outputdir bin/artifacts $(LONG) $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy $(RACED))")
 	@$(MAKE) --no-print-directory mutants
@@ -93,7 +93,7 @@ test: install lint race
 TOGETHER := $(shell expr $$(nproc) + 1)
 
 # What takes longest starts first, so that nothing runs alone at the end.
-LONG = ./e2e/rack ./e2e/buildtest ./runtime/containerd ./e2e/chaos ./e2e/cluster ./cmd/slipway
+LONG = ./e2e/rack ./e2e/real ./e2e/buildtest ./runtime/containerd ./e2e/chaos ./e2e/cluster ./cmd/slipway
 
 # What runs many goroutines is tested under the race detector only; boltlog, which is slow there, both ways. Pure packages
 # have no goroutines that could race, and are several times slower there.
@@ -161,6 +161,11 @@ ramp: install
 ## init: what slipway init writes, built and deployed for an app of each framework, with packages from Debian and npm
 init: install
 	$(GO) test -count=1 -timeout 60m -v ./e2e/proposals -args -all
+
+## real: WordPress and Redmine from Debian's packages, installed, used, upgraded under requests and restored
+real: node
+	@scripts/install.sh mmdebstrap
+	$(GO) test -count=1 -timeout 60m -v ./e2e/real -args -all
 
 ## mutants: realistic bugs, each of which the simulator or a property has to find
 mutants:
