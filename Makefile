@@ -10,7 +10,7 @@ LDFLAGS  = -s -w -X main.version=$(VERSION)
 export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
-.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real vm engine arm64 mutants generate fmt deb
+.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries vm engine arm64 mutants generate fmt deb
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/operate.md)
@@ -82,7 +82,7 @@ AXE = axe-core-4.14.1
 ## test: everything that CI runs; anew each time, for Go does not see that programs have changed which tests build
 test: export RAPID_SEED = 1# the same cases in each run; `make properties` looks for new ones
 test: install lint race
-	@scripts/install.sh rsyslogd mmdebstrap
+	@scripts/install.sh rsyslogd mmdebstrap mkfs.ext4
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	GOGC=200 $(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -artifacts -outputdir bin/artifacts $(LONG) $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy $(RACED))")
 	@$(MAKE) --no-print-directory mutants
@@ -166,6 +166,13 @@ init: install
 real: node
 	@scripts/install.sh mmdebstrap
 	$(GO) test -count=1 -timeout 60m -v ./e2e/real -args -all
+
+## recoveries: ten losses of the leader's power, twenty restarts on one volume, and the repairs of docs/operate.md
+recoveries: node
+	@scripts/install.sh mkfs.ext4
+	$(GO) test -count=1 -timeout 60m -v -run 'TestTheLeaderLosesPower|TestADatabaseComesBack|TestRecoveries|TestBackToTheLastRelease' \
+		./e2e/cluster -args -leader-losses 10 -recoveries
+	$(GO) test -count=1 -timeout 60m -v -run TestServicesWithVolumes/database ./e2e/rack -args -restarts 20
 
 ## mutants: realistic bugs, each of which the simulator or a property has to find
 mutants:
