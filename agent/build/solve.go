@@ -51,6 +51,10 @@ func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, erro
 	response, err := lease.client.Solve(ctx, nil, options, status)
 	<-followed // Solve closes status
 	if err != nil {
+		// The error of a connection that broke has many forms, depending on which call notices it first.
+		if _, gone := lease.client.Info(ctx); ctx.Err() == nil && gone != nil && !engineLost(err) {
+			err = fmt.Errorf("%w; then: %w", err, gone)
+		}
 		lease.broken = ctx.Err() == nil && engineLost(err)
 		return api.Image{}, explainGit(failure(ctx, what, err, shown), job)
 	}
