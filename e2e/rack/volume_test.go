@@ -100,6 +100,11 @@ func databaseLosesNoRow(t *testing.T, r *rack) {
 	if code == 0 || !strings.Contains(out, "would start a second db on the same volume") {
 		t.Errorf("a one-off without a command: exit %d\n%s", code, out)
 	}
+	r.Must("scale", "db", "--count", "0", "-a", app)
+	r.Await("one-off without a command, once the copy has ended", 30*time.Second, func() (string, bool) {
+		out, code := r.Slipway("run", "db", "--detach", "-a", app)
+		return out, code == 0
+	})
 	r.Must("apps", "delete", app, "--yes")
 }
 

@@ -160,7 +160,7 @@ func (s Processes) newRun(v *state.View, a *api.App, r *pb.RunRequest, req core.
 	if size := len(strings.Join(r.GetCommand(), " ")); size > commandMax {
 		return nil, api.Errorf(api.CodeExhausted, "the command is %d bytes long, the limit is %d", size, commandMax)
 	}
-	if len(r.GetCommand()) == 0 && spec.LendsVolumes() && (spec.GuardsVolume() || spec.Stateful()) {
+	if len(r.GetCommand()) == 0 && volumeIsTaken(v, a.Name, spec) {
 		return nil, api.Errorf(api.CodeInvalid,
 			"without a command, the image would start a second %s on the same volume; name one: slipway run %s -a %s -- COMMAND",
 			spec.Name, spec.Name, a.Name)
@@ -186,6 +186,19 @@ func (s Processes) newRun(v *state.View, a *api.App, r *pb.RunRequest, req core.
 		}
 	}
 	return p, s.Secrets.SealCommand(p, r.GetCommand())
+}
+
+// volumeIsTaken reports whether a copy runs that must have the volume to itself which a one-off would get.
+func volumeIsTaken(v *state.View, app api.AppName, spec *api.ServiceSpec) bool {
+	if !spec.LendsVolumes() || !spec.GuardsVolume() && !spec.Stateful() {
+		return false
+	}
+	for p := range v.LiveOf(api.ServiceKey{App: app, Service: spec.Name}) {
+		if p.Kind == api.KindService {
+			return true
+		}
+	}
+	return false
 }
 
 // giveVariables adds variables to the environment of a one-off.
