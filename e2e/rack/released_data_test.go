@@ -1,6 +1,7 @@
 package rack
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -33,10 +34,19 @@ func TestReleasedData(t *testing.T) {
 	}
 	backups, databases, all := d.backups(d.app), d.resources(), ids(d.live(d.app))
 
+	router, _, _ := strings.Cut(readFile(t, r.run("router.pid")), " ")
 	r.node.Stop()
 	r.node.Use(present)
 	r.Launch()
 	r.Tools = present
+	// The old router has answered for names. When it ends, a look-up can fail until the agent has redirected them.
+	d.Await("name of the database, without the old router", 20*time.Second, func() (string, bool) {
+		if command, _ := os.ReadFile("/proc/" + router + "/cmdline"); len(command) > 0 {
+			return "the old router runs", false
+		}
+		said, code := d.Slipway("exec", "web", "-a", d.app, "--", "sh", "-c", `psql "$DATABASE_URL" -c 'SELECT 1'`)
+		return said, code == 0
+	})
 	d.kept(databases, "the upgrade")
 	if said, code := d.Slipway("status"); code != 3 || !strings.Contains(said, "slipway rack upgrade") {
 		t.Errorf("an upgrade that is not finished: exit code %d\n%s", code, said)
