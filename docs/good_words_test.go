@@ -1,0 +1,33 @@
+package docs
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestGoodWordsHaveTests: each row of good-words.md names tests, and they exist.
+func TestGoodWordsHaveTests(t *testing.T) {
+	page, err := os.ReadFile("good-words.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := exec.Command("grep", "-rhE", "--include=*_test.go", "^func Test", "..").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const head = 2
+	for _, row := range regexp.MustCompile(`(?m)^\|.*`).FindAllString(string(page), -1)[head:] {
+		tests := regexp.MustCompile(`\bTest\w+`).FindAllString(row, -1)
+		if len(tests) == 0 {
+			t.Errorf("no test in %s", row)
+		}
+		for _, name := range tests {
+			if !strings.Contains(string(all), "func "+name+"(") {
+				t.Errorf("there is no %s", name)
+			}
+		}
+	}
+}
