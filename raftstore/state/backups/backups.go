@@ -59,7 +59,7 @@ func Drop(c *view.Change, app api.AppName, id api.BackupID) *api.Error {
 		if b.Status == api.BackupRunning {
 			return api.Errorf(api.CodeConflict, "backup %s has not ended", b.ID)
 		}
-		if held(c, b) {
+		if restoring(c, b) {
 			return api.Errorf(api.CodeConflict, "backup %s is being restored", b.ID)
 		}
 		Forget(c, b)

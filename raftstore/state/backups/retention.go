@@ -105,14 +105,19 @@ func stays(c *view.Change, b *api.Backup, ahead, keep int) bool {
 	return true
 }
 
-// held reports whether a restore needs a backup, or is about to: the data that it replaces have just been saved.
-func held(c *view.Change, b *api.Backup) bool {
+// restoring reports whether a backup is being restored.
+func restoring(c *view.Change, b *api.Backup) bool {
 	for r := range c.Restores() {
 		if r.App == b.App && r.Restore.Backup == b.ID {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.Backups(b.App, ""), func(other *api.Backup) bool {
+	return false
+}
+
+// held reports whether a restore needs a backup, or may be about to: the data that it replaces have just been saved.
+func held(c *view.Change, b *api.Backup) bool {
+	return restoring(c, b) || slices.ContainsFunc(c.Backups(b.App, ""), func(other *api.Backup) bool {
 		return other.Before == b.ID && (other.Status == api.BackupRunning || c.At.Sub(other.Ended) < time.Minute)
 	})
 }
