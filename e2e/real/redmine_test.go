@@ -38,9 +38,9 @@ func TestRedmine(t *testing.T) {
 		return mail, strings.Contains(mail, "1 issue(s) due in the next 7 days")
 	})
 
-	// The plugin has migrations, which the hook runs.
-	tracker.upgrade("PLUGINS=redmine-plugin-redhopper", map[string]string{issue.url.Path: subject, uploaded: string(picture)})
-	tracker.open("/admin/plugins").shows("Redhopper")
+	// Debian has one version of Redmine, so the new image differs by a plugin.
+	tracker.upgrade("PLUGINS=redmine-plugin-custom-css", map[string]string{issue.url.Path: subject, uploaded: string(picture)})
+	tracker.open("/admin/plugins").shows("Custom CSS")
 
 	const note = "The anchor is lost"
 	notes := tracker.open("/projects/harbour/news/new").
