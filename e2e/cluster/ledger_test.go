@@ -8,15 +8,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"slipway/api"
-	"slipway/api/client"
-	"slipway/e2e/rig"
 )
 
 // The ledger is an app with a Postgres database, and a client that writes numbered rows to it. After Postgres has
 // acknowledged a row, the client prints "acknowledged N". Its log is on its node, so it must not run on a node that a
-// test loses: see pinLedger.
+// test loses.
 const (
 	ledgerApp      = "ledger"
 	ledgerManifest = `resources:
@@ -67,11 +63,6 @@ func (r *rack) ledger(more string, scripts map[string]string) {
 	r.writes()
 }
 
-// pinLedger returns the keys that keep the client off a node, for ledger.
-func pinLedger(notOn string) string {
-	return fmt.Sprintf("    constraints: [node.name != %s]\n", notOn)
-}
-
 var acknowledgedLine = regexp.MustCompile(`(?m)acknowledged (\d+)$`)
 
 // acknowledged returns the rows that Postgres has acknowledged to the client, in order.
@@ -119,19 +110,4 @@ func (r *rack) missing(rows []int64) (lost []int64) {
 		}
 	}
 	return lost
-}
-
-// nodeOf returns the node that runs the only copy of a service, such as "resource-database".
-func (r *rack) nodeOf(app api.AppName, service api.ServiceName) *rig.Part {
-	r.T.Helper()
-	list, err := r.Processes(r.T.Context(), client.ProcessFilter{App: app, Service: service})
-	for _, p := range list {
-		for _, node := range r.Nodes() {
-			if p.Kind == api.KindService && p.Node == node.Name() {
-				return node
-			}
-		}
-	}
-	r.T.Fatalf("no node runs %s of %s: %+v, %v", service, app, list, err)
-	return nil
 }
