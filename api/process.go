@@ -162,11 +162,12 @@ type Process struct {
 	// DrainedAt is when Desired became DesiredStop. Forced means that requests were still in flight then.
 	DrainedAt time.Time `json:"drained_at,omitzero"`
 	Forced    bool      `json:"forced,omitempty"`
-	// Generation is the generation of the volumes that it got with its node. 0 means the first.
-	Generation int32 `json:"generation,omitzero" since:"12"`
 	// Ready means that the process is healthy and that every router that sends it requests has acknowledged it.
-	Ready   bool      `json:"ready,omitempty"`
-	ReadyAt time.Time `json:"ready_at,omitzero"`
+	Ready bool `json:"ready,omitempty"`
+	// Generation is the generation of the volumes that it got with its node. 0 means the first. It stands here to share
+	// eight bytes with the two flags.
+	Generation int32     `json:"generation,omitzero" since:"12"`
+	ReadyAt    time.Time `json:"ready_at,omitzero"`
 
 	// Waiting says why a one-off or a build has no node yet. For copies of services, see Service.Waiting.
 	Waiting string `json:"waiting,omitempty"`
