@@ -9,8 +9,8 @@ import (
 )
 
 // Retry runs follow, which streams something from the rack, and retries while the rack is unavailable, for example
-// because its server restarts. follow calls heard when it receives something. known means that the rack has responded
-// before; until it has, the first failure is final.
+// because its server restarts or its leader changes. follow calls heard when it receives something. known means that
+// the rack has responded before; until it has, the first failure is final.
 func (s *Shell) Retry(ctx context.Context, known bool, follow func(heard func()) error) error {
 	var lost time.Time // since when the rack is unavailable, or zero
 	for {
@@ -19,7 +19,8 @@ func (s *Shell) Retry(ctx context.Context, known bool, follow func(heard func())
 		if s.Now().Sub(began) > retryMax {
 			lost = time.Time{} // connected, but nothing was sent
 		}
-		if api.CodeOf(err) != api.CodeUnavailable || ctx.Err() != nil || !known {
+		code := api.CodeOf(err)
+		if code != api.CodeUnavailable && code != api.CodeNotLeader || ctx.Err() != nil || !known {
 			return err
 		}
 		if lost.IsZero() {
