@@ -170,14 +170,14 @@ func TestLoopKeepsTheEarliestWakeUp(t *testing.T) {
 				}))
 			}
 			for i := range 9 { // changes of other apps
-				time.Sleep(200 * time.Millisecond) // virtual
+				time.Sleep(api.WatchDefault / 10) // virtual
 				f.must(state.CreateApp{App: api.App{Name: api.AppName("a" + string(rune('a'+i)))}})
 			}
 			synctest.Wait()
 			if ready() {
 				t.Error("the process is ready too soon")
 			}
-			time.Sleep(300 * time.Millisecond) // virtual
+			time.Sleep(api.WatchDefault/10 + 100*time.Millisecond) // virtual
 			synctest.Wait()
 			if !ready() {
 				t.Error("the process is not ready after its time")
