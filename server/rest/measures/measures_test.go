@@ -29,8 +29,9 @@ type server struct {
 	control *control.Server
 }
 
-func (server) View() *state.View                         { return state.New().View() }
-func (server) Visible(context.Context, api.AppName) bool { return true }
+func (server) View() *state.View                                    { return state.New().View() }
+func (server) Visible(context.Context, api.AppName) bool            { return true }
+func (server) Pass(context.Context) (token, pass string, link bool) { return "", "", false }
 
 func (s server) Invoke(ctx context.Context, _ string, in, out any, _ ...grpc.CallOption) error {
 	doc, err := s.control.QueryMetrics(ctx, in.(*pb.MetricsRequest))
