@@ -82,7 +82,7 @@ AXE = axe-core-4.14.1
 ## test: everything that CI runs; anew each time, for Go does not see that programs have changed which tests build
 test: export RAPID_SEED = 1# the same cases in each run; `make properties` looks for new ones
 test: install lint race
-	@scripts/install.sh rsyslogd mmdebstrap mkfs.ext4
+	@scripts/install.sh rsyslogd mkfs.ext4
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	GOGC=200 $(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -artifacts -outputdir bin/artifacts $(LONG) $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy $(RACED))")
 	@$(MAKE) --no-print-directory mutants
@@ -93,7 +93,7 @@ test: install lint race
 TOGETHER := $(shell expr $$(nproc) + 1)
 
 # What takes longest starts first, so that nothing runs alone at the end.
-LONG = ./e2e/rack ./e2e/real ./e2e/buildtest ./runtime/containerd ./e2e/chaos ./e2e/cluster ./cmd/slipway
+LONG = ./e2e/cluster ./e2e/rack ./e2e/buildtest ./runtime/containerd ./e2e/chaos ./cmd/slipway
 
 # What runs many goroutines is tested under the race detector only; boltlog, which is slow there, both ways. Pure packages
 # have no goroutines that could race, and are several times slower there.

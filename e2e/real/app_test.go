@@ -17,7 +17,7 @@ import (
 	"slipway/e2e/rig"
 )
 
-var all = flag.Bool("all", false, "run the apps that take long too; see: make real")
+var all = flag.Bool("all", false, "run the apps, which takes minutes; see: make real")
 
 // app is one of the apps in testdata, on a rack of its own.
 type app struct {
@@ -29,6 +29,9 @@ type app struct {
 // start starts a rack with the images that an app needs.
 func start(t *testing.T, name, database string) app {
 	t.Helper()
+	if !*all {
+		t.Skip("takes long; see: make real")
+	}
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	pushDebian(r)
 	r.BaseImages(database)

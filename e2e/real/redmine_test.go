@@ -7,9 +7,6 @@ import (
 )
 
 func TestRedmine(t *testing.T) {
-	if !*all {
-		t.Skip("takes long; see: make real")
-	}
 	t.Parallel()
 	tracker := start(t, "redmine", "postgres")
 	tracker.typed("env", "set", "SECRET_KEY_BASE="+strings.Repeat("0123456789abcdef", 4))
