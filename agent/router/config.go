@@ -24,6 +24,9 @@ type Config struct {
 	// KeepAlive is how long an idle client connection stays open; 0 means KeepAliveDefault. It must be longer than the
 	// idle timeout of a load balancer, which would otherwise send requests over closed connections.
 	KeepAlive time.Duration
+	// StandardHTTP leaves every request to net/http. Otherwise the router's own HTTP/1.1 server, which is faster but
+	// gets none of Go's security fixes, takes a connection over after its first requests.
+	StandardHTTP bool
 	// ControlSocket is the path of the unix socket for the agent. It is created with mode 0600.
 	ControlSocket string
 	// Takeover takes the listeners over from the router that serves ControlSocket, if there is one, so that no

@@ -55,11 +55,13 @@ var (
 	routesDesc  = prometheus.NewDesc("slipway_router_routes", "Routes in the current route table.", nil, nil)
 	targetsDesc = prometheus.NewDesc("slipway_router_targets", "Processes in the current route table.", nil, nil)
 	clientsDesc = prometheus.NewDesc("slipway_router_client_connections", "Open client connections.", nil, nil)
+	ownDesc     = prometheus.NewDesc("slipway_router_own_server_connections",
+		"Client connections that the router's own HTTP/1.1 server has taken over from net/http.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{processInFlightDesc, versionDesc, routesDesc, targetsDesc, clientsDesc} {
+	for _, d := range []*prometheus.Desc{processInFlightDesc, versionDesc, routesDesc, targetsDesc, clientsDesc, ownDesc} {
 		ch <- d
 	}
 }
@@ -74,6 +76,7 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(routesDesc, float64(len(t.Spec.Routes)))
 	gauge(targetsDesc, float64(len(t.Targets)))
 	gauge(clientsDesc, float64(c.router.clients.Open()))
+	gauge(ownDesc, float64(c.router.persistent.Open()))
 	sums := make(map[api.ProcessID]int)
 	for id, tg := range t.Targets {
 		sums[id.Process] += tg.InFlight()

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 // TestMixedRequests: clients send simple requests and others over the same connections, so that package persistent and
@@ -63,6 +65,47 @@ func TestMixedRequests(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestWhichServerAnswers: net/http answers the first two requests of a connection and the router's own server the
+// others, unless StandardHTTP is set.
+func TestWhichServerAnswers(t *testing.T) {
+	t.Parallel()
+	for standard, want := range map[bool]string{false: "00111", true: "00000"} {
+		registry := prometheus.NewRegistry()
+		g := newRig(t, func(c *Config) { c.StandardHTTP, c.Registry, c.bounds = standard, registry, bounds{} })
+		// The app tells how many connections the router's own server has while the request is open.
+		g.apply(routeTo(backend(t, func(w http.ResponseWriter, _ *http.Request) {
+			families, err := registry.Gather()
+			if err != nil {
+				t.Error(err)
+			}
+			for _, f := range families {
+				if f.GetName() == "slipway_router_own_server_connections" {
+					fmt.Fprint(w, f.GetMetric()[0].GetGauge().GetValue())
+				}
+			}
+		})))
+		client := &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1}, Timeout: deadline}
+		var got bytes.Buffer
+		for range len(want) {
+			req, err := http.NewRequest("GET", "http://"+g.router.HTTPAddr(), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Host = "app.test"
+			resp, err := client.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			io.Copy(&got, resp.Body)
+			resp.Body.Close()
+		}
+		client.CloseIdleConnections()
+		if got.String() != want {
+			t.Errorf("StandardHTTP %t: the own server had %s connections in five requests, want %s", standard, &got, want)
+		}
 	}
 }
 

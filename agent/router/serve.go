@@ -15,7 +15,7 @@ import (
 
 // ServeHTTP answers one request, or all that follow on its connection.
 func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	if !r.persistent.Take(w, req, r.answer) {
+	if r.cfg.StandardHTTP || !r.persistent.Take(w, req, r.answer) {
 		r.answer(w, req)
 	}
 }

@@ -38,6 +38,7 @@ type edgeFlags struct {
 	proxies   []string
 	https     int
 	keepAlive time.Duration
+	standard  bool
 }
 
 func (f *edgeFlags) register(cmd *cobra.Command) {
@@ -47,12 +48,18 @@ func (f *edgeFlags) register(cmd *cobra.Command) {
 		"HTTPS port that clients use, if something forwards it to the port of the router; used in redirects")
 	cmd.Flags().DurationVar(&f.keepAlive, "keep-alive", router.KeepAliveDefault,
 		"how long the router keeps idle connections; must be longer than on a balancer in front of it")
+	cmd.Flags().BoolVar(&f.standard, "standard-http", false,
+		"serve every request with Go's net/http, and none with the router's own, faster HTTP/1.1 server")
 }
 
 // args returns the flags as command line arguments.
 func (f *edgeFlags) args() []string {
-	return []string{"--trusted-proxy", strings.Join(f.proxies, ","), "--public-https", strconv.Itoa(f.https),
+	args := []string{"--trusted-proxy", strings.Join(f.proxies, ","), "--public-https", strconv.Itoa(f.https),
 		"--keep-alive", f.keepAlive.String()}
+	if f.standard {
+		args = append(args, "--standard-http")
+	}
+	return args
 }
 
 // apply checks the flags and sets them in the configuration of a router.
@@ -63,7 +70,7 @@ func (f *edgeFlags) apply(c *router.Config) (err error) {
 	if f.keepAlive < time.Second {
 		return api.Errorf(api.CodeInvalid, "--keep-alive %s is too short; use 1s or more", f.keepAlive)
 	}
-	c.HTTPSPort, c.KeepAlive = f.https, f.keepAlive
+	c.HTTPSPort, c.KeepAlive, c.StandardHTTP = f.https, f.keepAlive, f.standard
 	c.TrustedProxies, err = clients.ParseProxies(f.proxies)
 	return err
 }

@@ -16,8 +16,9 @@ import (
 // values are refused before anything starts.
 func TestRouterHearsOfBalancers(t *testing.T) {
 	for _, c := range []struct{ flags, want string }{
-		{"", "[] 0 1m15s"},
-		{"--trusted-proxy 10.0.0.0/16,192.0.2.7 --trusted-proxy 2001:db8::/32 --public-https 443 --keep-alive 10m", "[10.0.0.0/16 192.0.2.7/32 2001:db8::/32] 443 10m0s"},
+		{"", "[] 0 1m15s false"},
+		{"--standard-http", "[] 0 1m15s true"},
+		{"--trusted-proxy 10.0.0.0/16,192.0.2.7 --trusted-proxy 2001:db8::/32 --public-https 443 --keep-alive 10m", "[10.0.0.0/16 192.0.2.7/32 2001:db8::/32] 443 10m0s false"},
 	} {
 		var f agentFlags
 		agent := &cobra.Command{}
@@ -38,11 +39,12 @@ func TestRouterHearsOfBalancers(t *testing.T) {
 		told.proxies, _ = flags.GetStringSlice("trusted-proxy")
 		told.https, _ = flags.GetInt("public-https")
 		told.keepAlive, _ = flags.GetDuration("keep-alive")
+		told.standard, _ = flags.GetBool("standard-http")
 		var config router.Config
 		if err := told.apply(&config); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(config.TrustedProxies, " ", config.HTTPSPort, " ", config.KeepAlive); got != c.want {
+		if got := fmt.Sprint(config.TrustedProxies, " ", config.HTTPSPort, " ", config.KeepAlive, " ", config.StandardHTTP); got != c.want {
 			t.Errorf("%q reaches the router as %s, want %s", c.flags, got, c.want)
 		}
 	}

@@ -102,6 +102,13 @@ func (s *Server) add(c *conn) (remove func()) {
 	}
 }
 
+// Open returns the number of connections that the server has now.
+func (s *Server) Open() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.conns)
+}
+
 // Shutdown closes idle connections and waits for open requests. When ctx ends, it closes all connections.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.mu.Lock()
