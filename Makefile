@@ -13,7 +13,7 @@ export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ld
 .PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries vm engine arm64 mutants generate fmt deb
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
-##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/operate.md)
+##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/install.md)
 ifdef DOMAIN
 up: node build deb
 	apt-get install -y --allow-downgrades "./$$(ls -t bin/slipway_*.deb | head -n 1)"
@@ -52,7 +52,7 @@ cli:
 		GOOS=$$system GOARCH=$$arch $(GO) build -ldflags '$(LDFLAGS)' -o "bin/slipway-$$system-$$arch$$end" ./cmd/slipway || exit 1; \
 	done; done
 
-## deb: the Debian package, in bin/ (see docs/operate.md)
+## deb: the Debian package, in bin/ (see docs/install.md)
 deb: OUT = bin
 deb:
 	$(GO) build -ldflags '$(LDFLAGS)' -o '$(OUT)/' ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog
@@ -167,7 +167,7 @@ real: node
 	@scripts/install.sh mmdebstrap
 	$(GO) test -count=1 -timeout 60m -v ./e2e/real -args -all
 
-## recoveries: ten losses of the leader's power, twenty restarts on one volume, and the repairs of docs/operate.md
+## recoveries: ten losses of the leader's power, twenty restarts on one volume, and the repairs of docs/recover.md
 recoveries: node
 	@scripts/install.sh mkfs.ext4
 	$(GO) test -count=1 -timeout 60m -v -run 'TestTheLeaderLosesPower|TestADatabaseComesBack|TestRecoveries|TestBackToTheLastRelease' \

@@ -75,22 +75,19 @@ var proofs = map[string]string{
 	"volumes":                                               "e2e/rack/kept_test.go copiesKeepTheirVolumes",
 }
 
-// TestProofs: for each of these keys that docs/manifest.md calls active, a test uses it.
+// TestProofs: for each of these keys that docs/manifest.md lists, a test uses it.
 func TestProofs(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../docs/manifest.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var active []string
-	rows := regexp.MustCompile("(?m)^\\| `((?:resources|timers|volumes|volumeOptions|configs|configMounts|secrets|stateful|hooks|" +
-		"lifecycle|initContainer)\\b[^`]*)` \\|[^|]*\\|[^|]*\\| ([a-zA-Z ]+) \\|")
-	for _, row := range rows.FindAllStringSubmatch(string(text), -1) {
-		switch row[2] {
-		case "yes":
-			active = append(active, row[1])
-		case "not yet":
-			t.Errorf("%s has no effect yet", row[1])
+	proved := regexp.MustCompile(`^(resources|timers|volumes|volumeOptions|configs|configMounts|secrets|stateful|hooks|` +
+		`lifecycle|initContainer)\b`)
+	for _, k := range referenceKeys() {
+		switch {
+		case !proved.MatchString(k.path):
+		case k.acts == "yes":
+			active = append(active, k.path)
+		case k.acts == "not yet":
+			t.Errorf("%s has no effect yet", k.path)
 		}
 	}
 	for _, key := range active {

@@ -16,87 +16,130 @@ import (
 	"slipway/manifest/internal/tree"
 )
 
-// TestReference checks that the tables in docs/manifest.md match the grammar: every key, what it holds, which dialect
-// knows it, and whether it has an effect. The last column is written by hand; UPDATE=1 writes the others.
+// TestReference checks that the tables of the manual match the grammar: the keys that have an effect in manifest.md,
+// the others in convox.md, and the JSON in manifest-json.md. The last column of a key is written by hand; UPDATE=1
+// writes the others.
 func TestReference(t *testing.T) {
 	t.Parallel()
-	const file = "../docs/manifest.md"
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	meanings := map[string]string{}
-	begin := regexp.MustCompile(`(?s)<!-- (keys|json): ([a-z ]+) -->.*?<!-- end -->`)
-	for _, section := range begin.FindAllStringSubmatch(string(text), -1) {
-		for row := range strings.Lines(section[0]) {
-			if cells := strings.Split(row, "|"); len(cells) >= 7 {
-				meanings[section[2]+strings.TrimSpace(cells[1])] = strings.TrimSpace(strings.Join(cells[5:len(cells)-1], "|"))
+	marked := regexp.MustCompile(`(?s)<!-- ((?:keys|json): [a-z ]+) -->.*?<!-- end -->`)
+	pages, meanings := map[string]string{}, map[string]string{}
+	for _, file := range []string{"../docs/manifest.md", "../docs/convox.md", "../docs/manifest-json.md"} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages[file] = string(text)
+		for _, table := range marked.FindAllStringSubmatch(string(text), -1) {
+			for row := range strings.Lines(table[0]) {
+				if cells := strings.Split(row, "|"); len(cells) >= 6 {
+					meanings[table[1]+strings.Trim(cells[1], " `")] = strings.TrimSpace(strings.Join(cells[4:len(cells)-1], "|"))
+				}
 			}
 		}
 	}
 
+	tables := keyTables(t, meanings)
+	tables["json: manifest"] = fields(reflect.TypeFor[Manifest]())
+	tables["json: problems"] = fields(reflect.TypeFor[Problems]())
+	for file, text := range pages {
+		want := marked.ReplaceAllStringFunc(text, func(s string) string {
+			name := marked.FindStringSubmatch(s)[1]
+			table, ok := tables[name]
+			if !ok {
+				t.Errorf("%s has a table %q, which the code has not", file, name)
+			}
+			delete(tables, name)
+			return "<!-- " + name + " -->\n" + table + "<!-- end -->"
+		})
+		comparePage(t, file, text, want)
+	}
+	for name := range tables {
+		t.Errorf("no page has the table %q", name)
+	}
+}
+
+// comparePage reports the first line of a page that is not as it should be.
+func comparePage(t *testing.T, file, text, want string) {
+	t.Helper()
+	if os.Getenv("UPDATE") != "" {
+		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	have := strings.Split(text, "\n")
+	for i, line := range strings.Split(want, "\n") {
+		if i >= len(have) || have[i] != line {
+			t.Errorf("%s:%d is not what the grammar says, UPDATE=1 writes it anew:\n%s", file, i+1, line)
+			return
+		}
+	}
+}
+
+// referenceKey is a key of the grammar, as the manual shows it.
+type referenceKey struct {
+	section, path, holds string
+	in                   Dialect
+	acts                 string // "yes", "not yet", or "AWS only" and the like
+}
+
+// referenceKeys returns all keys, each before those below it. Paths in a service lack "services.NAME.".
+func referenceKeys() (keys []referenceKey) {
 	groups := map[string]grammar.Keys{"app": maps.Clone(grammar.TopLevel().Keys)}
 	for name, known := range grammar.ServiceKeys() {
 		groups["service "+name] = known
 	}
 	delete(groups["app"], "services")
-	for _, name := range []string{"resources", "timers", "balancers", "budget"} {
+	for _, name := range []string{"resources", "timers", "balancers"} {
 		groups[name] = grammar.Keys{name: groups["app"][name]}
 		delete(groups["app"], name)
 	}
-	tables := map[string]string{}
-	for name, known := range groups {
-		tables[name] = describe(t, name, known, meanings)
-	}
-
-	tables["manifest"] = fields(reflect.TypeFor[Manifest]())
-	tables["problems"] = fields(reflect.TypeFor[Problems]())
-
-	got := begin.ReplaceAllStringFunc(string(text), func(s string) string {
-		section := begin.FindStringSubmatch(s)
-		kind, name := section[1], section[2]
-		rows, ok := tables[name]
-		if !ok {
-			t.Errorf("%s has a table %q, which the code has not", file, name)
-		}
-		delete(tables, name)
-		head := map[string]string{"keys": "| key | holds | known to | acts | meaning |\n|---|---|---|---|---|\n", "json": "| field | holds |\n|---|---|\n"}
-		return "<!-- " + kind + ": " + name + " -->\n" + head[kind] + rows + "<!-- end -->"
-	})
-	for name := range tables {
-		t.Errorf("%s has no table %q", file, name)
-	}
-	if os.Getenv("UPDATE") != "" {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
+	for _, section := range slices.Sorted(maps.Keys(groups)) {
+		for _, name := range slices.Sorted(maps.Keys(groups[section])) {
+			rows(name, groups[section][name], "", "yes", func(path, holds string, in Dialect, acts string) {
+				keys = append(keys, referenceKey{section, path, holds, in, acts})
+			})
 		}
 	}
-	have := strings.Split(string(text), "\n")
-	for i, want := range strings.Split(got, "\n") {
-		if i >= len(have) || have[i] != want {
-			t.Fatalf("%s:%d is not what the grammar says, UPDATE=1 writes it anew:\n%s", file, i+1, want)
-		}
-	}
+	return keys
 }
 
-// describe returns the table rows of some keys.
-func describe(t *testing.T, section string, known grammar.Keys, meanings map[string]string) string {
+// keyTables returns the tables of keys by their names. A key without effect stands for all keys below it.
+func keyTables(t *testing.T, meanings map[string]string) map[string]string {
 	t.Helper()
-	var out strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(known)) {
-		rows(name, known[name], "", "yes", func(path, holds string, in Dialect, acts string) {
-			key, who := "`"+path+"`", "both"
-			if in != "" {
-				who = map[Dialect]string{V2: "v2", V3: "v3", Slipway: "Slipway"}[in]
-			}
-			meaning := meanings[section+key]
-			if meaning == "" {
-				t.Errorf("%s has no meaning in docs/manifest.md", key)
-			}
-			fmt.Fprintf(&out, "| %s | %s | %s | %s | %s |\n", key, holds, who, acts, meaning)
-		})
+	const without = "keys: without effect"
+	tables := map[string]string{without: "| key | known to | only on | meaning |\n|---|---|---|---|\n"}
+	add := func(table, path, second, third string) {
+		if meanings[table+path] == "" {
+			t.Errorf("%s has no meaning in the table %q", path, table)
+		}
+		if tables[table] == "" {
+			tables[table] = "| key | holds | known to | meaning |\n|---|---|---|---|\n"
+		}
+		tables[table] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", path, second, third, meanings[table+path])
 	}
-	return out.String()
+	last := "" // the last key without effect
+	for _, k := range referenceKeys() {
+		who := map[Dialect]string{"": "both", V2: "v2", V3: "v3", Slipway: "Slipway"}[k.in]
+		if k.acts == "yes" {
+			add("keys: "+k.section, k.path, k.holds, who)
+			continue
+		}
+		path := k.path
+		if strings.HasPrefix(k.section, "service ") {
+			path = "services.NAME." + path
+		}
+		if strings.HasPrefix(path, last+".") || strings.HasPrefix(path, last+"[]") {
+			continue
+		}
+		last = path
+		platform, only := strings.CutSuffix(k.acts, " only")
+		if !only {
+			platform = ""
+		}
+		add(without, path, who, platform)
+	}
+	return tables
 }
 
 // rows visits a key and those below it.
@@ -137,9 +180,10 @@ func holds(r grammar.Rule) string {
 	return what
 }
 
-// fields returns the table rows for the JSON of a type.
+// fields returns the table for the JSON of a type.
 func fields(of reflect.Type) string {
 	var out strings.Builder
+	out.WriteString("| field | holds |\n|---|---|\n")
 	var visit func(path string, of reflect.Type)
 	visit = func(path string, of reflect.Type) {
 		for i := range of.NumField() {

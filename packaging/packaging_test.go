@@ -124,7 +124,7 @@ func TestDeb(t *testing.T) {
 	content := mustRun(t, "dpkg-deb", "-c", path)
 	for _, part := range []string{
 		"-rwxr-xr-x root/root", "./usr/bin/slipway\n", "./usr/bin/slipwayd\n", "./usr/bin/sliplog\n", "./lib/systemd/system/slipway-server.service\n",
-		"./lib/systemd/system/slipway-agent.service\n", "drwx------ root/root", "./etc/slipway/server.env\n", "./usr/share/doc/slipway/operate.md\n",
+		"./lib/systemd/system/slipway-agent.service\n", "drwx------ root/root", "./etc/slipway/server.env\n", "./usr/share/doc/slipway/install.md\n",
 		"./usr/share/slipway/prometheus/alerts.yml\n", "./usr/share/slipway/grafana/slipway.json\n", "./usr/share/bash-completion/completions/slipway\n",
 	} {
 		if !strings.Contains(content, part) {
@@ -190,7 +190,7 @@ func TestInstall(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(m.root, "var/lib/dpkg/status"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if said := m.dpkg("-i", debs[0]); !strings.Contains(said, "slipwayd check") || !strings.Contains(said, "operate.md") {
+	if said := m.dpkg("-i", debs[0]); !strings.Contains(said, "slipwayd check") || !strings.Contains(said, "install.md") {
 		t.Errorf("it does not say what comes next: %s", said)
 	}
 	info, err := os.Stat(filepath.Join(m.root, "var/lib/slipway"))

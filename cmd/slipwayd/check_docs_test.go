@@ -36,7 +36,10 @@ func operatorsCommands(t *testing.T) map[string][][]string {
 		}
 		return string(text)
 	}
-	for _, file := range []string{"../../docs/operate.md", "../../packaging/prometheus/alerts.yml", "../../packaging/etc/server.env", "../../packaging/etc/agent.env"} {
+	for _, file := range []string{
+		"../../docs/install.md", "../../docs/operate.md", "../../docs/recover.md", "../../docs/troubleshoot.md",
+		"../../packaging/prometheus/alerts.yml", "../../packaging/etc/server.env", "../../packaging/etc/agent.env",
+	} {
 		text := read(file)
 		if strings.HasSuffix(file, ".env") {
 			text = "```sh\n" + strings.ReplaceAll(text, "#   ", "") + "```"

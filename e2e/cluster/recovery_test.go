@@ -19,7 +19,7 @@ import (
 
 var recoveries = flag.Bool("recoveries", false, "run TestRecoveries and TestBackToTheLastRelease, which take five minutes")
 
-// TestRecoveries does one damage after another to a rack, and types what docs/operate.md advises. After each, the app
+// TestRecoveries does one damage after another to a rack, and types what docs/recover.md advises. After each, the app
 // has its file, and the rack takes changes.
 func TestRecoveries(t *testing.T) {
 	if !*recoveries {

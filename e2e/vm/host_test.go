@@ -26,7 +26,7 @@ func TestHost(t *testing.T) {
 	}
 }
 
-// host installs the package, sets up a rack as docs/operate.md describes it for one machine, and deploys an app. The
+// host installs the package, sets up a rack as docs/install.md describes it for one machine, and deploys an app. The
 // app must keep to its limits. An upgrade must not replace its processes, and it must work again after a reboot.
 func host(t *testing.T, m machine, old, now string) {
 	m.script(t, "copy", old, now, "../../examples/hello", "/root")

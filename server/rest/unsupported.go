@@ -31,7 +31,7 @@ func unsupportedRoutes() []route {
 			{"GET", "/apps/{app}/budget/shutdown-state"}, {"POST", "/apps/{app}/budget/reset"},
 			{"POST", "/apps/{app}/budget/simulate-shutdown"}, {"POST", "/apps/{app}/budget/dismiss-recovery"},
 		}},
-		{"upgrade the rack with its packages (docs/operate.md); it has no parameters",
+		{"upgrade the rack with its packages (docs/upgrade.md); it has no parameters",
 			[][2]string{{"PUT", "/system"}, {"GET", "/system/releases"}}},
 		{"to revoke a token, use: slipway tokens delete", [][2]string{{"PUT", "/system/jwt/rotate"}}},
 		{"you cannot add events; to read those of the rack, use: slipway events", [][2]string{{"POST", "/events"}}},

@@ -54,7 +54,7 @@ func (s CLI) validate(dir, name string) error {
 	return s.Print(validated{file.Name, m}, func() error { return s.printManifest(file.Name, m) })
 }
 
-// validated is the JSON output for a valid manifest; docs/manifest.md lists its fields.
+// validated is the JSON output for a valid manifest; docs/manifest-json.md lists its fields.
 type validated struct {
 	File string `json:"file"`
 	*manifest.Manifest

@@ -77,9 +77,9 @@ func AddNoopFlags(root *cobra.Command) {
 // UnsupportedCommands returns the Convox commands that do not exist here, and what to do instead.
 func UnsupportedCommands() map[string]string {
 	const (
-		packages = "install and upgrade a rack with its packages; see docs/operate.md"
+		packages = "install and upgrade a rack with its packages; see docs/install.md"
 		params   = "there are no parameters; configure apps in the manifest"
-		scaling  = "you add and remove machines yourself; see docs/operate.md"
+		scaling  = "add and remove machines yourself, or let a pool do it; see docs/pools.md"
 	)
 	return map[string]string{
 		"certs generate":      "the rack requests a certificate for each domain in a manifest; see: slipway certs",

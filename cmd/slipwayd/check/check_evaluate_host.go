@@ -179,7 +179,7 @@ func (out *findings) firewall(o *checkOptions, f *facts) {
 			out.fail("firewall", object, fix, "%s", why)
 		case dropping && c.hook == "input":
 			out.warn("firewall", object, "",
-				"it drops traffic without a rule: open the ports below between the machines of the rack, see the table of ports in docs/operate.md")
+				"it drops traffic without a rule: open the ports below between the machines of the rack, see the table of ports in docs/install.md")
 		case c.table == "firewalld" && c.hook == "forward" && o.role.hasNode():
 			out.warn("firewall", object, "systemctl disable --now firewalld (or a policy that lets processes through)",
 				"firewalld rejects traffic between its zones")
