@@ -22,12 +22,15 @@ CREATE TABLE dropped (n int); GRANT SELECT ON dropped TO reader; DROP TABLE drop
 
 const queue = "CREATE DATABASE app_queue; GRANT ALL ON app_queue.* TO app; CREATE TABLE app_queue.jobs AS SELECT 7 id;"
 
+// large has a value that a server accepts, but not in hexadecimal, as a dump has it.
+const large = "CREATE TABLE files (b longblob); INSERT INTO files VALUES (repeat(0xfe, 10000000));"
+
 func (s *server) hasStore(queued bool) {
 	s.t.Helper()
 	s.answers("INSERT INTO users (id, name) VALUES (3, 'c'); SELECT name FROM names ORDER BY hex(name); DELETE FROM users WHERE id = 3;"+
 		"SELECT two(), @@character_set_database, hex(b) FROM users WHERE id = 1", "C\nit's ),(\\\\;\n😀\n2\tlatin1\t00FF")
 	if queued {
-		s.answers("SELECT id FROM app_queue.jobs", "7")
+		s.answers("SELECT id, length(b), @@max_allowed_packet FROM app_queue.jobs, files", "7\t10000000\t16777216")
 	}
 	reader := `MARIADB_USER=reader MARIADB_PASSWORD=reads; ` + clients["mariadb"]
 	s.must(reader, "SELECT id FROM users; SET ROLE staff")
@@ -40,11 +43,11 @@ func TestMariaDBBackupIsWhole(t *testing.T) {
 	s := start(t, "mariadb")
 	s.must(s.tools.Console, store)
 	older, single := s.must(s.tools.Export, ""), s.backup()
-	s.must(s.tools.Console, queue)
+	s.must(s.tools.Console, queue+large)
 	dump := s.backup()
 	start(t, "mariadb").judges(older, api.BackupProved, "only the database of the app")
 	start(t, "mariadb").judges(single, api.BackupProved, "")
-	if b := start(t, "mariadb").judges(dump, api.BackupProved, ""); b.Tables != 2 || b.Rows != 3 {
+	if b := start(t, "mariadb").judges(dump, api.BackupProved, ""); b.Tables != 3 || b.Rows != 4 {
 		t.Errorf("%d tables with %d rows", b.Tables, b.Rows)
 	}
 	other := startAs(t, "mariadb", variant{env: map[string]string{
@@ -70,6 +73,23 @@ func TestMariaDBBackupIsWhole(t *testing.T) {
 	if left := s.must("ls /var/lib/mysql", ""); strings.Contains(left, "slipway") {
 		t.Errorf("the volume has\n%s", left)
 	}
+}
+
+// TestMariaDBLargeValues: an export has values above the limit of the client. A server elsewhere keeps its own limit, so
+// data that could not be loaded there again are not touched.
+func TestMariaDBLargeValues(t *testing.T) {
+	t.Parallel()
+	s := start(t, "mariadb")
+	s.must(s.tools.Console, "SET GLOBAL max_allowed_packet = 32 << 20")
+	s.sql(strings.Replace(large, "10000000", "26000000", 1))
+	if _, err := s.run("("+s.tools.Export+") >/dev/null", ""); err != nil {
+		t.Error(err)
+	}
+	const elsewhere = "RESOURCE_HOST=192.0.2.1 RESOURCE_PORT=3306\n"
+	s.fails(elsewhere+s.tools.Import, "nonsense;", "max_allowed_packet", "nothing was changed")
+	s.answers("SELECT length(b) FROM files; UPDATE files SET b = left(b, 10000000)", "26000000")
+	s.fails(elsewhere+s.tools.Import, "nonsense;", "the data of before are there again")
+	s.answers("SELECT length(b) FROM files", "10000000")
 }
 
 // TestMariaDBProofSeesValues: a backup that loads without an error, but not with its values, is damaged.

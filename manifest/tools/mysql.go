@@ -13,7 +13,7 @@ if test -n "$RESOURCE_HOST"; then
 	case $dump in *mysqldump) more=--set-gtid-purged=OFF ;; *) as="$as --ssl --skip-ssl-verify-server-cert" ;; esac
 fi
 `
-	const all = "--single-transaction --quick --routines --events --triggers --hex-blob"
+	const all = "--single-transaction --quick --routines --events --triggers --hex-blob --max-allowed-packet=1G"
 	count := login +
 		`tables=$("$client" $as -N -B -r -e "SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'" "$db") || exit 1
 test -z "$tables" || printf '%s\n' "$tables" | while IFS= read -r t; do

@@ -1,4 +1,4 @@
-ask() { "$client" $as --default-character-set=utf8mb4 -N -B -r "$@"; }
+ask() { "$client" $as --default-character-set=utf8mb4 --max-allowed-packet=1G -N -B -r "$@"; }
 literal() { printf "'%s'" "$(printf %s "$1" | sed "s/['\\\\]/&&/g")"; }
 quoted() { printf '`%s`' "$(printf %s "$1" | sed 's/`/``/g')"; }
 everything='--single-transaction --quick --routines --events --triggers --hex-blob --max-allowed-packet=1G'

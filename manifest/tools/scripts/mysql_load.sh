@@ -5,7 +5,7 @@ load() {
 	into=$1
 	shift
 	said=$({ "$@" && printf '\n;\nDELIMITER ;\nSELECT "slipway: loaded";\n' | tr '"' "'"; } |
-		{ ask --max-allowed-packet=1G --comments "$into" 2>&1; echo "$?"; } | tail -n 8 | cut -c 1-400)
+		{ ask --comments "$into" 2>&1; echo "$?"; } | tail -n 8 | cut -c 1-400)
 	case $said in *'slipway: loaded
 0') return 0 ;; esac
 	said=$(printf '%s\n' "$said" | sed -n '/^ERROR/,$p' | sed '$d')
@@ -91,7 +91,10 @@ keep() {
 	before=$work/before
 	databases >"$work/had" || exit 1
 	if test -n "$RESOURCE_HOST"; then
-		"$dump" $as $more $everything --add-drop-database --databases "$db" >"$before"
+		"$dump" $as $more $everything --add-drop-database --databases "$db" >"$before" &&
+			cut -c "$packet-" "$before" >"$work/excess" && if grep -aq . "$work/excess"; then
+			fail "it has a row that is too large for its max_allowed_packet of $packet bytes to be loaded again after a failure; raise that setting; nothing was changed"
+		fi
 	else
 		before=$(ask -e 'SELECT @@datadir')slipway-before-$(date -u +%Y%m%d-%H%M%S).sql &&
 			(umask 077 && backup before >"$before.part") && mv "$before.part" "$before" && sync "$before"
@@ -133,7 +136,7 @@ objects() {
 # beside imports into another database, and moves all its tables at once. So the database of the app stays empty even
 # if the server is killed. Tables move only without their triggers, which are made again with views and routines.
 beside() {
-	undo() { ask -e 'DROP DATABASE IF EXISTS slipway_import'; }
+	undo() { ask -e 'DROP DATABASE IF EXISTS slipway_import'; lower_limit; }
 	like="SELECT CONCAT('ALTER DATABASE CHARACTER SET ', @@character_set_database, ' COLLATE ', @@collation_database, ';')"
 	ask -e 'DROP DATABASE IF EXISTS slipway_import; CREATE DATABASE slipway_import' && load slipway_import ask -e "$like" "$db" || exit 1
 	load slipway_import adapted || { code=$?; echo 'nothing was imported' >&2; exit $code; }
@@ -196,4 +199,16 @@ import() {
 	rm -f "$before"
 }
 
+# A dump has binary values in hexadecimal, so a row that a server has accepted may be twice as long as its limit. In the
+# rack, the limit is as high as it can be during the command. Elsewhere the user may not change it.
+raise_limit() {
+	packet=$(ask -e 'SELECT @@GLOBAL.max_allowed_packet' </dev/null) || exit 1
+	test -z "$RESOURCE_HOST" || return 0
+	undo() { lower_limit; }
+	ask -e 'SET GLOBAL max_allowed_packet = 1073741824' </dev/null || exit 1
+}
+# If that fails the server has ended, and starts with its own limit.
+lower_limit() { ask -e "SET GLOBAL max_allowed_packet = $packet" </dev/null 2>/dev/null; }
+
 receive
+raise_limit
