@@ -16,7 +16,7 @@ func TestACopyOfACacheEnds(t *testing.T) {
 	dir := t.TempDir()
 	asked := filepath.Join(dir, "asked")
 	client := "#!/bin/sh\ntest $# != 0 || set -- $(cat)\necho \"$*\" >>" + asked + "\ncase $* in\n" +
-		"'info replication') cat " + dir + "/link ;;\n'info persistence') echo aof_rewrite_in_progress:0 ;;\nesac\n"
+		"info) echo aof_rewrite_in_progress:0 aof_rewrite_scheduled:0 aof_last_bgrewrite_status:ok; cat " + dir + "/link ;;\nesac\n"
 	if err := os.WriteFile(filepath.Join(dir, "redis-cli"), []byte(client), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestACopyOfACacheEnds(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	says("config set masterauth secret\nreplicaof cache.shop 6379\ninfo replication\n")
+	says("config set masterauth secret\nreplicaof cache.shop 6379\ninfo\n")
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}

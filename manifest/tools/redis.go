@@ -12,11 +12,19 @@ echo "$keyspace" | tr -d '\r' | while IFS=:=, read -r db _ keys _ expires _; do 
 	}
 	ready, export := awaitServer(client+" ping | grep PONG"), "exec "+client+" --rdb -"
 	load := ready + "server=" + server + " client=" + client + "\n" + script("common.sh", "redis_load.sh")
+	// The data are safe when the server has rewritten its append-only file. It tries again if that fails.
 	follow := client + ` replicaof "$from" "${port:-6390}" >/dev/null || exit 1
-n=0
-until ` + client + ` info replication | grep -q 'master_link_status:up' && ` + client + ` info persistence | grep -q 'aof_rewrite_in_progress:0'; do
+give_up() { ` + client + ` replicaof no one >/dev/null; echo "$1" >&2; exit 1; }
+has() { case $info in *"$1"*) ;; *) return 1 ;; esac; }
+n=0 failed=0
+while :; do
+	if info=$(` + client + ` info) && has master_link_status:up; then
+		has aof_rewrite_in_progress:0 && has aof_rewrite_scheduled:0 && has aof_last_bgrewrite_status:ok && break
+		has aof_rewrite_in_progress:1 || has aof_last_bgrewrite_status:ok || failed=$((failed + 1))
+		test $failed -lt 10 || give_up 'the data have arrived, but the server cannot write them to its disk; see its log'
+	fi
 	n=$((n + 1))
-	test $n -lt 600 || { ` + client + ` replicaof no one >/dev/null; echo 'the data did not arrive within 10 minutes' >&2; exit 1; }
+	test $n -lt 600 || give_up 'the data did not arrive within 10 minutes'
 	sleep 1
 done
 ` + client + " replicaof no one >/dev/null"

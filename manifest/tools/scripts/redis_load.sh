@@ -16,7 +16,8 @@ lasting=$(printf '%s\n' "$checked" | awk '/ keys read$/ { n += $2; seen = 1 } /^
 	--logfile "$d/log" "$@" >/dev/null || exit 1
 until test "$("$client" -p 6390 ping 2>/dev/null)" = PONG; do
 	sleep 1
-	test -e "$d/pid" && kill -0 "$(cat "$d/pid")" 2>/dev/null && continue
+	# A server that has ended stays a zombie, because the first process of the container does not wait for it.
+	test -e "$d/pid" && grep -qs '^State:[[:space:]]*[RSDT]' "/proc/$(cat "$d/pid")/status" && continue
 	! grep -qE 'Fatal error loading|no matching module' "$d/log" || refuse "$(tail -n 3 "$d/log")"
 	fail "the server that was to load the dump ended: $(tail -n 3 "$d/log")"
 done
