@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,11 @@ func TestTune(t *testing.T) {
 		command, env := Tune(&s.Spec, s.Command, s.Spec.Scale.Ask.Memory)
 		if got := strings.Join(command, " "); !strings.HasSuffix(got, ends) || ends == "" && got != "" {
 			t.Errorf("%s starts with %q, want %q at its end", text, got, ends)
+		}
+		for _, flag := range []string{"--loose-log-bin-trust-function-creators=1", "--loose-binlog-expire-logs-seconds=86400"} {
+			if slices.Contains(command, flag) != (s.Spec.Resource == "mysql" || s.Spec.Resource == "mariadb") {
+				t.Errorf("%s starts with %q; only and all MySQL and MariaDB need %s", text, command, flag)
+			}
 		}
 		if (env["MARIADB_AUTO_UPGRADE"] != "") != (s.Spec.Resource == "mariadb") {
 			t.Errorf("%s gets %v", text, env)
