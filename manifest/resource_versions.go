@@ -32,6 +32,13 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 		return fmt.Sprintf("version %s must come between %s and %s", skipsMySQL(from.version, to.version), from, to)
 	case !readsOld && from.libc != "" && to.libc != "" && from.libc != to.libc:
 		return fmt.Sprintf("%s sorts text differently than %s, which breaks indexes", to.libc, from.libc)
+	case !readsOld && from.debian != 0 && to.debian != 0 && from.debian != to.debian:
+		why := fmt.Sprintf("the C library of Debian %d may sort text differently than that of Debian %d, which breaks indexes",
+			to.debian, from.debian)
+		if from.debian < len(debianNames) {
+			why += "; choose a tag that ends in -" + debianNames[from.debian]
+		}
+		return why
 	}
 	return ""
 }
@@ -52,7 +59,11 @@ type program struct {
 	name    string
 	version []int // the numbers that its data depend on
 	libc    string
+	debian  int // the release that its C library is from
 }
+
+// debianNames are the names of the releases of Debian, as tags have them.
+var debianNames = []string{8: "jessie", 9: "stretch", 10: "buster", 11: "bullseye", 12: "bookworm", 13: "trixie", 14: "forky"}
 
 // String returns the version.
 func (p program) String() string {
@@ -65,6 +76,8 @@ var (
 	versionOfPostgres = pattern.New(`(?:^|-)pg(\d+)()`)
 	// versionInEnv matches the variable that each official image has.
 	versionInEnv = pattern.New(`^(PG|MYSQL|MARIADB|REDIS|VALKEY)_VERSION=(?:\d+:)?(\d+)(?:\.(\d+))?`)
+	// debianInEnv finds 12 in 17.2-1.pgdg120+1, and in 17.6-1.pgdg12+1.
+	debianInEnv = pattern.New(`^PG_VERSION=.*pgdg(1\d|[89])`)
 )
 
 func programOf(spec *api.ServiceSpec, env []string) (p program) {
@@ -79,6 +92,9 @@ func programOf(spec *api.ServiceSpec, env []string) (p program) {
 	} else if tag != "" && officialImages.MatchString(spec.Image) {
 		p.libc = glibc
 	}
+	p.debian = max(0, slices.IndexFunc(debianNames, func(name string) bool {
+		return name != "" && strings.HasSuffix("-"+tag, "-"+name)
+	}))
 	for _, variable := range env {
 		if m := versionInEnv.FindStringSubmatch(variable); m != nil {
 			p.name, numbers = strings.ToLower(m[1]), m[1:]
@@ -87,6 +103,9 @@ func programOf(spec *api.ServiceSpec, env []string) (p program) {
 			p.libc = musl
 		} else if strings.HasPrefix(variable, "PG_VERSION=") && strings.Contains(variable, "pgdg") {
 			p.libc = glibc
+		}
+		if m := debianInEnv.FindStringSubmatch(variable); m != nil {
+			p.debian, _ = strconv.Atoi(m[1]) // it is digits
 		}
 	}
 	for _, text := range numbers[min(1, len(numbers)):] {
