@@ -5,6 +5,7 @@ import "slipway/api"
 // A node whose disk is nearly full gets no new processes. The exceptions are those that have no other place: copies
 // and one-offs whose volume is there, copies of services that run on every node, and the successor of a copy that ran
 // there, if no other node takes it. Without the last one, a reboot would end all apps of a rack of one machine.
+// Such a rack also needs to try and restore backups, so these may use the free space beside their database.
 
 // diskFull is the refusal of such a node. It is the last one that is checked, so the node suits in all other ways.
 var diskFull = refusal{badStatus, "short of free disk space"}
@@ -49,7 +50,22 @@ func (s *search) nextInPlace(last *api.Process, salt int) (int32, *api.Grant, bo
 	if last == nil || last.Observed.Started.IsZero() || s.q.volumeNode != "" {
 		return 0, nil, false
 	}
-	i, ok := s.c.index[last.Node]
+	return s.nextDespiteDisk(last.Node, salt)
+}
+
+// nextBesideData returns the node of a database for a separate one, if its disk is nearly full but has the space that is
+// asked for. It is for a search that has found no other node.
+func (s *search) nextBesideData(home api.NodeID) (int32, *api.Grant, bool) {
+	i, ok := s.c.index[home]
+	if !ok || !s.c.table[i].diskFull || s.c.nodes[i] == nil || s.c.nodes[i].Disk.Free <= s.q.ask.Disk {
+		return 0, nil, false
+	}
+	return s.nextDespiteDisk(home, 0)
+}
+
+// nextDespiteDisk returns a node if only its disk speaks against it.
+func (s *search) nextDespiteDisk(node api.NodeID, salt int) (int32, *api.Grant, bool) {
+	i, ok := s.c.index[node]
 	if !ok || !s.c.table[i].diskFull || !s.sh.suitsButForDisk(i) || s.serviceRefusal(i) != (refusal{}) {
 		return 0, nil, false
 	}

@@ -245,10 +245,13 @@ func (r *run) pending(p *api.Process) {
 			q.volumeNode = r.lentNode(p.Key(), spec)
 		}
 	}
-	separate(r.state, p, q)
+	home := separate(r.state, p, q)
 	nodes := newSearch(r.cluster, r.cluster.shapeOfKind(r.state, q.spec, q.ask, p.Kind), q)
 	defer nodes.done()
 	i, grant, ok := nodes.next(0)
+	if !ok {
+		i, grant, ok = nodes.nextBesideData(home)
+	}
 	if !ok {
 		r.plan.Pending[p.ID] = nodes.why().causes()
 		return

@@ -28,15 +28,28 @@ func recordedNodes(s State, k api.ServiceKey, records []*api.VolumeRecord) iter.
 	}
 }
 
-// separate changes the request for a separate database, which tries or restores a backup. It needs none of the data in
-// use, so any node will do. It prefers their node, which has the image, unless that node has lost them.
-func separate(s State, p *api.Process, q *request) {
+// separate changes the request for a separate database, which tries or restores a backup, and returns the node with
+// the data in use; "" for other processes. It needs none of these data, so any node will do. It prefers their node,
+// which has the image, unless that node has lost them. A restore that reserves less than the database must stay there,
+// because the database will follow it.
+func separate(s State, p *api.Process, q *request) (home api.NodeID) {
 	if p.Run == nil || p.Run.Backup == "" && p.Run.Restore == "" || q.volumeNode == "" {
-		return
+		return ""
 	}
-	near := api.Affinity{Attribute: "node.id", Operator: "=", Value: string(q.volumeNode), Weight: 100}
+	home, q.volumeNode = q.volumeNode, ""
+	scale := q.spec.Scale
+	if svc, ok := s.Service(p.Key()); ok {
+		scale = svc.Scaled(scale)
+	}
+	if p.Run.Restore != "" && p.Ask.Disk < scale.Ask.Disk {
+		there := api.Constraint{Attribute: "node.id", Operator: "=", Value: string(home)}
+		q.spec.Constraints = append(slices.Clip(q.spec.Constraints), there)
+		return home
+	}
+	near := api.Affinity{Attribute: "node.id", Operator: "=", Value: string(home), Weight: 100}
 	if records := s.RecordedVolumes(p.Key()); len(records) > 0 && !records[0].Current.Missing.IsZero() {
 		near.Weight = -100
 	}
-	q.volumeNode, q.spec.Affinities = "", append(slices.Clip(q.spec.Affinities), near)
+	q.spec.Affinities = append(slices.Clip(q.spec.Affinities), near)
+	return home
 }

@@ -130,23 +130,43 @@ func (r *Runner) startFilling(ctx context.Context, record *api.VolumeRecord, b *
 }
 
 // fillingAsk returns what the database that fills a generation reserves. Its node must have room for the real one
-// afterwards. The only node has reserved the storage of that one already.
+// afterwards. If no node has, and the real one can stay where it is, it asks only for what it writes. The scheduler then
+// keeps it on that node.
 func fillingAsk(v *state.View, k api.ServiceKey, spec *api.ServiceSpec, b *api.Backup) api.Amount {
-	ask := spec.Scale.Ask
+	whole := spec.Scale.Ask
 	if s, ok := v.Service(k); ok {
-		ask = s.Scaled(spec.Scale).Ask
+		whole = s.Scaled(spec.Scale).Ask
 	}
-	eligible := 0
+	least := whole
+	least.Disk = 3 * b.Dump // the dump, and the data loaded from it
+	whole.Disk = max(whole.Disk, least.Disk)
+	stays := false
 	for n := range v.Nodes() {
-		if n.Eligible() && spec.Suits(n) {
-			eligible++
+		if !n.Eligible() || !spec.Suits(n) {
+			continue
+		}
+		free := n.Available().Sub(v.Used(n.ID).Amount)
+		if free.Disk >= whole.Disk && free.Memory >= whole.Memory && free.CPU >= whole.CPU && !n.DiskAtLeast(api.DiskNearlyFull) {
+			return whole
+		}
+		if records := v.VolumesOf(k); len(records) > 0 && records[0].Current.Node == n.ID {
+			stays = free.Disk >= whole.Disk || hasCopyOn(v, k, n.ID)
 		}
 	}
-	if _, err := running(v, k); err == nil && eligible == 1 {
-		ask.Disk = 0
+	if stays {
+		return least
 	}
-	ask.Disk = max(ask.Disk, 3*b.Dump) // the dump, and the data loaded from it
-	return ask
+	return whole
+}
+
+// hasCopyOn reports whether a copy of a service holds its reservation on a node, whether it is ready or not.
+func hasCopyOn(v *state.View, k api.ServiceKey, node api.NodeID) bool {
+	for p := range v.LiveOf(k) {
+		if p.Kind == api.KindService && p.Node == node {
+			return true
+		}
+	}
+	return false
 }
 
 // whileLive returns a context that ends with a process. The streams to a node without power would wait much longer.

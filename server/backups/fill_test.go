@@ -1,0 +1,121 @@
+package backups
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/scheduler"
+)
+
+// room is a rack whose database reserves 100 GiB on n1, and has a backup with a dump of 1 GiB.
+type room struct {
+	*state.State
+	t      *testing.T
+	spec   api.ServiceSpec
+	backup api.Backup
+}
+
+// newRoom returns a rack with a node for each size of disk, in GiB. The database has run, and is not ready.
+func newRoom(t *testing.T, disks ...api.Bytes) *room {
+	r := &room{State: state.New(), t: t}
+	r.spec = api.ServiceSpec{
+		Name: "resource-db", Resource: "postgres", Singleton: true, Volumes: []api.Volume{{Name: "data", Path: "/data"}},
+		Scale: api.Scale{Count: 1, Ask: api.Amount{Memory: api.GiB, Disk: 100 * api.GiB}},
+	}
+	r.backup = api.Backup{ID: "K1", App: "shop", Resource: "db", Status: api.BackupRunning, Dump: api.GiB}
+	r.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+	for i, disk := range disks {
+		id := "n" + string(rune('1'+i))
+		r.must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: id,
+			Capacity: api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: disk * api.GiB}}})
+	}
+	k := r.backup.Service()
+	r.must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{r.spec}}},
+		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
+		state.SetWant{Key: k, Want: []api.Want{{Release: "R1", Count: 1}}},
+		state.ApplyPlan{Place: []api.Group{{Key: k, Release: "R1", Ask: r.spec.Scale.Ask, Copies: []api.Copy{{ID: "pdb", Slot: 1, Node: "n1"}}}}},
+		state.PutBackup{Backup: r.backup})
+	r.report(api.StateRunning)
+	r.backup.Status = api.BackupProved
+	r.must(state.PutBackup{Backup: r.backup})
+	return r
+}
+
+func (r *room) must(commands ...state.Command) {
+	r.t.Helper()
+	for _, c := range commands {
+		if res := r.Apply(r.View().Index()+1, state.Entry{At: noon, Command: c}); res.Err != nil || len(res.Dropped) > 0 {
+			r.t.Fatalf("%s: %v %q", c.Type(), res.Err, res.Dropped)
+		}
+	}
+}
+
+var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+func (r *room) report(now api.State) *room {
+	r.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdb": {State: now, Started: noon}}))
+	return r
+}
+
+func (r *room) nearlyFull(node api.NodeID, free api.Bytes) *room {
+	r.must(state.ReportDisk{Node: node, Disk: &api.Disk{Level: api.DiskNearlyFull, Size: 150 * api.GiB, Free: free * api.GiB}})
+	return r
+}
+
+// place returns the node of a process that restores or tries the backup; "" for none.
+func (r *room) place(run api.RunSpec) api.NodeID {
+	p := api.Process{ID: "pload", App: "shop", Service: r.spec.Name, Kind: api.KindRun, Release: "R1", Run: &run,
+		Ask: api.Amount{Memory: api.GiB, Disk: 3 * r.backup.Dump}}
+	if run.Restore != "" {
+		p.Ask = fillingAsk(r.View(), r.backup.Service(), &r.spec, &r.backup)
+	}
+	r.must(state.CreateProcess{Process: p})
+	plan, _ := scheduler.Schedule(r.View(), nil, slices.Collect(r.View().Pending()), scheduler.Input{Now: noon, IDs: api.NewIDs(1)})
+	if len(plan.Assign) == 0 {
+		return ""
+	}
+	return plan.Assign[0].Node
+}
+
+// TestARestoreFindsRoom: it goes to a node that can hold the database afterwards, if there is one.
+func TestARestoreFindsRoom(t *testing.T) {
+	cordoned := newRoom(t, 150, 50)
+	cordoned.must(state.UpdateNode{Node: "n1", Cordoned: new(true)})
+	for name, c := range map[string]struct {
+		*room
+		want api.NodeID
+	}{
+		"the only node":                    {newRoom(t, 150), "n1"},
+		"beside small nodes":               {newRoom(t, 150, 50, 50), "n1"},
+		"beside a large node":              {newRoom(t, 150, 150), "n2"},
+		"beside a large, nearly full node": {newRoom(t, 150, 150).nearlyFull("n2", 4), "n1"},
+		"not to a small node":              {newRoom(t, 101, 50), ""},
+		"its node is cordoned":             {cordoned, ""},
+		"nearly full":                      {newRoom(t, 150).nearlyFull("n1", 4), "n1"},
+		"nearly full, and it has crashed":  {newRoom(t, 150).nearlyFull("n1", 4).report(api.StateExited), "n1"},
+		"too full":                         {newRoom(t, 150, 50).nearlyFull("n1", 2), ""},
+	} {
+		if got := c.place(api.RunSpec{Restore: "K1"}); got != c.want {
+			t.Errorf("%s: on %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// TestAProofFindsRoom: a nearly full node takes it if it has the data and the room, and no other node does.
+func TestAProofFindsRoom(t *testing.T) {
+	for name, c := range map[string]struct {
+		*room
+		want api.NodeID
+	}{
+		"nearly full":    {newRoom(t, 150).nearlyFull("n1", 4), "n1"},
+		"too full":       {newRoom(t, 150).nearlyFull("n1", 2), ""},
+		"beside another": {newRoom(t, 150, 50).nearlyFull("n1", 4), "n2"},
+	} {
+		if got := c.place(api.RunSpec{Backup: "K1"}); got != c.want {
+			t.Errorf("%s: on %q, want %q", name, got, c.want)
+		}
+	}
+}
