@@ -71,6 +71,8 @@ type Generation struct {
 	// each volume.
 	Directory string    `json:"directory"`
 	Created   time.Time `json:"created"`
+	// Since is when it last replaced another generation; zero if it never has.
+	Since time.Time `json:"since,omitzero"`
 	// Backup is the backup that it was filled from; "" if it began empty.
 	Backup BackupID `json:"backup,omitempty"`
 	// Used lists the volumes that have had data, as Volume.Directory names them: a process has started on them, and for a
@@ -167,8 +169,11 @@ func (l *Loss) String() string {
 
 // VolumeState tells a node what it must find in the volumes of a process.
 type VolumeState struct {
-	// Used is Generation.Used.
-	Used []string `json:"used,omitempty"`
+	// Used and Since are those of the generation.
+	Used  []string  `json:"used,omitempty"`
+	Since time.Time `json:"since,omitzero"`
+	// First is the directory of the first generation. It tells the app from others that had its name.
+	First string `json:"first,omitempty"`
 }
 
 // VolumeMissing is part of the message of a process that did not start because a volume with data is not on its node.

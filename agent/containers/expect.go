@@ -26,8 +26,8 @@ const (
 // that has had data must be there: a disk that is not mounted must not become an empty database. The volume of
 // an app may be empty.
 func (c *Engine) expect(a *api.Assignment) error {
-	if a.VolumeState == nil {
-		return nil
+	if err := c.expectNewest(a); err != nil || a.VolumeState == nil {
+		return err
 	}
 	for _, v := range a.Spec.Volumes {
 		if !v.Kept() {
@@ -39,12 +39,15 @@ func (c *Engine) expect(a *api.Assignment) error {
 		switch used := slices.Contains(a.VolumeState.Used, filepath.Base(dir)); {
 		case err != nil && !absent:
 		case used && (absent || empty && a.Spec.Resource != "" && !exists(dir+unusedSuffix)):
-			return api.Errorf(api.CodeNotFound, "volume %s %s, in %s; see: slipway volumes -a %s", v.Name, api.VolumeMissing,
-				dir, a.App)
+			return api.Errorf(api.CodeNotFound, "volume %s %s, in %s%s; see: slipway volumes -a %s", v.Name, api.VolumeMissing,
+				dir, alsoThere(c.otherGenerations(a, v)), a.App)
 		case !used && a.Spec.Resource != "":
 			err = beginDatabase(dir, absent || empty)
 		default:
 			err = nil
+		}
+		if err == nil && !absent && !empty {
+			err = unmark(dir + unusedSuffix)
 		}
 		if err != nil {
 			return api.Errorf(api.CodeInternal, "volume %q of service %s: %w", v.Name, a.Service, err)
@@ -75,8 +78,17 @@ func exists(path string) bool {
 	return err == nil
 }
 
+// unmark removes a file beside a volume, if it is there.
+func unmark(path string) error {
+	if err := os.Remove(path); err != nil {
+		return ignoreGone(err)
+	}
+	return durable.SyncDir(filepath.Dir(path))
+}
+
 // Ready records that the database of a process accepts connections, so that its volume is never emptied again. It must
-// return before the servers learn of it.
+// return before the servers learn of it. The process of a restore has no health check, and is ready before it has
+// written anything.
 func (c *Engine) Ready(a *api.Assignment) error {
 	if a.Spec.Resource == "" || a.Run != nil {
 		return nil
@@ -84,12 +96,9 @@ func (c *Engine) Ready(a *api.Assignment) error {
 	for _, v := range a.Spec.Volumes {
 		dir := c.pathOf(a, v)
 		var err error
-		if empty, _ := isEmpty(dir); empty { // it is not if that cannot be told
-			err = os.Rename(dir+unreadySuffix, dir+unusedSuffix)
-		} else {
-			err = os.Remove(dir + unreadySuffix)
-		}
-		if err == nil {
+		if empty, _ := isEmpty(dir); !empty || a.Kind != api.KindService { // it is not empty if that cannot be told
+			err = errors.Join(unmark(dir+unreadySuffix), unmark(dir+unusedSuffix))
+		} else if err = os.Rename(dir+unreadySuffix, dir+unusedSuffix); err == nil {
 			err = durable.SyncDir(filepath.Dir(dir))
 		}
 		if ignoreGone(err) != nil {

@@ -21,6 +21,9 @@ func (c *Engine) Volumes(ctx context.Context, app string) ([]api.VolumeInfo, err
 	}
 	list := []api.VolumeInfo{}
 	for _, path := range paths {
+		if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() { // what the node has noted about a volume
+			continue
+		}
 		v := api.VolumeInfo{Service: api.ServiceName(filepath.Base(filepath.Dir(path))), Name: filepath.Base(path),
 			Created: createdAt(path)}
 		if v.Size, err = diskUsage(ctx, path); err != nil {

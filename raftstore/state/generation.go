@@ -106,7 +106,7 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 		old.Until = c.At.Add(api.KeptGeneration)
 		r.Older = slices.Insert(r.Older, 0, old)
 	}
-	g.Until = time.Time{}
+	g.Since, g.Until = c.At, time.Time{}
 	r.Current = g
 	c.SaveVolume(*r)
 }

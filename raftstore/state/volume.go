@@ -109,6 +109,7 @@ func (c *change) recordFor(p *api.Process, spec *api.ServiceSpec) (api.VolumeRec
 	first := c.NewVolume(p, spec)
 	if r != nil { // copies that were placed together can be on several nodes
 		first.Current.Number, first.Current.Directory, first.Generations = g.Number, g.Directory, g.Number
+		first.Current.Since = g.Since
 	}
 	return first, true
 }

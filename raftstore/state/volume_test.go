@@ -274,6 +274,9 @@ func TestARestoreKeepsTheOldGenerationForADay(t *testing.T) {
 	id := s.record(database).ID
 	s.must(RevertVolume{App: "shop", Volume: id, Generation: 1})
 	s.has(database, "1@n1[data] 2@n2[data]")
+	if r := s.record(database); r.Older[0].Since.IsZero() || !r.Current.Since.After(r.Older[0].Since) {
+		t.Errorf("a node cannot tell which came into use last: %+v", r)
+	}
 	s.end(restored)
 	s.must(RevertVolume{App: "shop", Volume: id, Generation: 2})
 	drop := DropGeneration{App: "shop", Volume: id, Generation: 1, Processes: []api.ProcessID{"q1"}}

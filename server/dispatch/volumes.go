@@ -17,7 +17,8 @@ func addGeneration(v *state.View, p *api.Process, a *api.Assignment) error {
 	if r == nil && p.Generation > 1 && p.Desired == api.DesiredRun {
 		return api.Errorf(api.CodeNotFound, "generation %d of the volumes of %s is gone", p.Generation, p.Key())
 	}
-	a.Volumes, a.VolumeState = cmp.Or(g.Directory, a.Volumes), &api.VolumeState{}
+	a.VolumeState = &api.VolumeState{Since: g.Since, First: cmp.Or(a.Volumes, string(a.App))}
+	a.Volumes = cmp.Or(g.Directory, a.Volumes)
 	switch {
 	case fills:
 		a.Run = nil // to its node it is the database itself, which gets the volume; the leader limits its time
