@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
@@ -332,6 +333,11 @@ func continues(t *testing.T, present, old string) {
 	r.node.Stop()
 	r.node.Use(present)
 	r.Launch()
+	// The state calls the processes ready before the new agent has connected, but only the agent knows about their logs.
+	r.awaits("an answer of the node", 40*time.Second, func() (string, bool) {
+		info := r.Must("apps", "info", "one", "--json")
+		return info, strings.Contains(info, `"logs"`) && !strings.Contains(info, `"missing"`)
+	}, "nodes")
 	if now := ids(r.settled("one", 2)); now != running {
 		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", running, now)
 	}
