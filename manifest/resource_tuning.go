@@ -2,11 +2,11 @@ package manifest
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"slipway/api"
-	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 )
 
@@ -35,7 +35,7 @@ func Tune(spec *api.ServiceSpec, command []string, memory api.Bytes) (tuned []st
 }
 
 // officialImages matches the official images of SQL databases and those that only add an extension, in any registry.
-var officialImages = pattern.New(
+var officialImages = regexp.MustCompile(
 	`^([^/]+[.:][^/]+/)?((docker/)?(library/)?(postgres|mysql|mariadb)|postgis/postgis|pgvector/pgvector)([:@].*)?$`)
 
 // mysqlFlags sizes MySQL and MariaDB. A server ignores flags with "loose" that it does not know.
@@ -58,7 +58,7 @@ func mysqlFlags(mib int64) []string {
 }
 
 // setting matches one of the option settings, such as work_mem=64MB. A value with spaces is in single quotes.
-var setting = pattern.New(`^([a-zA-Z][\w.-]*)=(?:'([^']*)'|([^\s']*))(?:\s+|$)`)
+var setting = regexp.MustCompile(`^([a-zA-Z][\w.-]*)=(?:'([^']*)'|([^\s']*))(?:\s+|$)`)
 
 // rackSettings are those that the rack relies on to find a server and its data.
 var rackSettings = []string{

@@ -2,12 +2,12 @@ package manifest
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"slipway/api"
-	"slipway/api/pattern"
 )
 
 // Follows reports whether the resource next can use the data of before, as far as the tags of their images tell.
@@ -72,12 +72,12 @@ func (p program) String() string {
 
 var (
 	// versionInTag finds 17 in 17-3.5, and versionOfPostgres in 0.8.0-pg17.
-	versionInTag      = pattern.New(`^(\d+)(?:\.(\d+))?`)
-	versionOfPostgres = pattern.New(`(?:^|-)pg(\d+)()`)
+	versionInTag      = regexp.MustCompile(`^(\d+)(?:\.(\d+))?`)
+	versionOfPostgres = regexp.MustCompile(`(?:^|-)pg(\d+)()`)
 	// versionInEnv matches the variable that each official image has.
-	versionInEnv = pattern.New(`^(PG|MYSQL|MARIADB|REDIS|VALKEY)_VERSION=(?:\d+:)?(\d+)(?:\.(\d+))?`)
+	versionInEnv = regexp.MustCompile(`^(PG|MYSQL|MARIADB|REDIS|VALKEY)_VERSION=(?:\d+:)?(\d+)(?:\.(\d+))?`)
 	// debianInEnv finds 12 in 17.2-1.pgdg120+1, and in 17.6-1.pgdg12+1.
-	debianInEnv = pattern.New(`^PG_VERSION=.*pgdg(1\d|[89])`)
+	debianInEnv = regexp.MustCompile(`^PG_VERSION=.*pgdg(1\d|[89])`)
 )
 
 func programOf(spec *api.ServiceSpec, env []string) (p program) {

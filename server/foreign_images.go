@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 
 	"slipway/api"
-	"slipway/api/pattern"
 	"slipway/server/auth"
 )
 
@@ -17,9 +17,9 @@ import (
 // enough to hide their tags.
 
 var (
-	tagsPath     = pattern.New(`^/v2/([^/]+)/tags/list$`)
-	manifestPath = pattern.New(`^/v2/([^/]+)/manifests/([^/:]+)$`)
-	buildTag     = pattern.New(`\.(B[A-Z]{10})$`) // SERVICE.BUILD
+	tagsPath     = regexp.MustCompile(`^/v2/([^/]+)/tags/list$`)
+	manifestPath = regexp.MustCompile(`^/v2/([^/]+)/manifests/([^/:]+)$`)
+	buildTag     = regexp.MustCompile(`\.(B[A-Z]{10})$`) // SERVICE.BUILD
 )
 
 // leftByOthers reports whether a token for some apps asks for the repository of an app that does not exist now.

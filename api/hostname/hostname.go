@@ -4,10 +4,9 @@ package hostname
 
 import (
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
-
-	"slipway/api/pattern"
 
 	"golang.org/x/net/idna"
 )
@@ -16,7 +15,7 @@ import (
 const lengthMax = 253
 
 var (
-	rule = pattern.New(`^(\*\.)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$`)
+	rule = regexp.MustCompile(`^(\*\.)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$`)
 	// profile maps names as browsers do (UTS #46), and refuses what they refuse.
 	profile = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.BidiRule(), idna.StrictDomainName(true))
 )

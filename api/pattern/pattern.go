@@ -1,5 +1,6 @@
-// Package pattern has regular expressions that are compiled when they are first used. Compiling those of all packages
-// would take a fifth of the processor time of a short command.
+// Package pattern has regular expressions that are compiled when they are first used.
+//
+// Deprecated: use package regexp.
 package pattern
 
 import (

@@ -3,11 +3,11 @@ package pools
 import (
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
 	"slipway/api"
-	"slipway/api/pattern"
 )
 
 // The providers of machines.
@@ -21,7 +21,7 @@ const (
 )
 
 // groupRule matches the names of Auto Scaling groups, which have at most groupMax characters.
-var groupRule = pattern.New(`^[ -9;-~]+$`)
+var groupRule = regexp.MustCompile(`^[ -9;-~]+$`)
 
 const groupMax = 255 // in the expression, it would take long to compile
 

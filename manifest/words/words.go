@@ -3,10 +3,9 @@ package words
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 // shellWords are builtins and keywords that exist only in a shell.
@@ -15,7 +14,7 @@ var shellWords = []string{
 	"shift", "source", "test", "trap", "type", "ulimit", "umask", "unset", "until", "wait", "while",
 }
 
-var assignment = pattern.New(`^[A-Za-z_][A-Za-z0-9_]*=`)
+var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
 
 // Split returns a command line as words: split by the quoting rules of a shell, or passed to sh -c if it needs one. ok
 // is false if a quote is not closed.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -11,13 +12,12 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"slipway/api"
-	"slipway/api/pattern"
 )
 
 // PeerPath is the path for PeerHandler.
 const PeerPath = "/images/"
 
-var peerPath = pattern.New(`^` + PeerPath + `(.+)/(blobs|manifests|whole)/([^/]+)$`)
+var peerPath = regexp.MustCompile(`^` + PeerPath + `(.+)/(blobs|manifests|whole)/([^/]+)$`)
 
 func peerBlob(repo, hex string) string     { return PeerPath + repo + "/blobs/sha256:" + hex }
 func peerManifest(repo, ref string) string { return PeerPath + repo + "/manifests/" + ref }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -15,12 +16,11 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"slipway/api"
-	"slipway/api/pattern"
 	"slipway/server/registry/peers"
 )
 
 // manifestRef matches a tag or a digest.
-var manifestRef = pattern.New(`^(\w[\w.-]{0,127}|sha256:[0-9a-f]{64})$`)
+var manifestRef = regexp.MustCompile(`^(\w[\w.-]{0,127}|sha256:[0-9a-f]{64})$`)
 
 // fromPeers serves content that is not on this server but may be on another one. It returns false for all other
 // requests, and for content that no server has: distribution responds to those.

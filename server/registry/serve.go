@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
 	"slipway/api"
-	"slipway/api/pattern"
 )
 
 // ServeHTTP implements http.Handler for every path below /v2/.
@@ -120,7 +120,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	return n, err
 }
 
-var uploadPath = pattern.New(`^/v2/(.+)/blobs/uploads/([0-9a-f-]{36})$`)
+var uploadPath = regexp.MustCompile(`^/v2/(.+)/blobs/uploads/([0-9a-f-]{36})$`)
 
 // dropUpload deletes the data of a refused upload, which may be what fills the disk.
 func (r *Registry) dropUpload(ctx context.Context, path string) {
@@ -195,8 +195,8 @@ func (w *fullWriter) Write(p []byte) (int, error) {
 func (w *fullWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 var (
-	blobPath     = pattern.New(`^/v2/(.+)/blobs/sha256:([0-9a-f]{64})$`)
-	manifestPath = pattern.New(`^/v2/(.+)/manifests/([^/]+)$`)
+	blobPath     = regexp.MustCompile(`^/v2/(.+)/blobs/sha256:([0-9a-f]{64})$`)
+	manifestPath = regexp.MustCompile(`^/v2/(.+)/manifests/([^/]+)$`)
 )
 
 // touchWriter resets the age of a blob or manifest when a client is told that it exists.

@@ -3,6 +3,7 @@ package apps
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -10,7 +11,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -151,7 +151,7 @@ func (s CLI) printScale(ctx context.Context, rack *client.Client, app api.AppNam
 	})
 }
 
-var memoryRule = pattern.New(`^([0-9]+(?:\.[0-9]+)?)\s*([kKmMgGtT]?)([iI]?[bB]?)$`)
+var memoryRule = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?)\s*([kKmMgGtT]?)([iI]?[bB]?)$`)
 
 // ParseMemory parses an amount of memory. A plain number is in MiB, and units are powers of 1024.
 func ParseMemory(text string) (api.Bytes, error) {

@@ -11,11 +11,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"slipway/api/pattern"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -125,9 +124,9 @@ func (r *reader) value() (string, error) {
 }
 
 // comment matches the start of a comment after a value without quotes.
-var comment = pattern.New(`\s#`)
+var comment = regexp.MustCompile(`\s#`)
 
-var named = pattern.New(`(?:^|[^\\])\$\{?([A-Za-z_][A-Za-z0-9_]*)`)
+var named = regexp.MustCompile(`(?:^|[^\\])\$\{?([A-Za-z_][A-Za-z0-9_]*)`)
 
 func (r *reader) refer(value string) {
 	for _, m := range named.FindAllStringSubmatch(value, -1) {

@@ -5,20 +5,20 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"slipway/api"
-	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 )
 
 // Up to version 0.2, a remote was a bare repository in .git/slipway, with a hook. This file converts such remotes.
 
 var (
-	repositoryRule = pattern.New(`/(slipway/(?:([^/]+)/)?([^/]+)\.git)$`)
-	hookRule       = pattern.New(`(?m) git receive .* -- '([^']+)'$`)
+	repositoryRule = regexp.MustCompile(`/(slipway/(?:([^/]+)/)?([^/]+)\.git)$`)
+	hookRule       = regexp.MustCompile(`(?m) git receive .* -- '([^']+)'$`)
 )
 
 // targetOfRepository returns what a remote with a hook deploys, but for the branch. Its URL may be outdated.

@@ -3,11 +3,11 @@ package git
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"slipway/api"
-	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -19,8 +19,8 @@ type update struct{ to, ref string }
 const branches = "refs/heads/"
 
 var (
-	objectRule = pattern.New(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
-	updateRule = pattern.New(`^[0-9a-f]{40,64} ([0-9a-f]{40,64}) (refs/\S+)$`)
+	objectRule = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+	updateRule = regexp.MustCompile(`^[0-9a-f]{40,64} ([0-9a-f]{40,64}) (refs/\S+)$`)
 )
 
 // parseUpdate reads a line with the old object, the new one, and the name. Hooks get the same lines.

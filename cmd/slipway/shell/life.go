@@ -1,13 +1,12 @@
 package shell
 
 import (
+	"regexp"
 	"strconv"
 	"time"
-
-	"slipway/api/pattern"
 )
 
-var lifeRule = pattern.New(`^([0-9]{1,5})([mhdw])$`)
+var lifeRule = regexp.MustCompile(`^([0-9]{1,5})([mhdw])$`)
 
 // ParseLife parses a lifetime in minutes, hours, days or weeks; "" means forever.
 func ParseLife(text string) (time.Duration, error) {

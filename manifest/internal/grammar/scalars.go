@@ -2,13 +2,14 @@ package grammar
 
 import (
 	"math"
-	"slipway/api/pattern"
+	"regexp"
+	"strconv"
+
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
-	"strconv"
 )
 
-var percentRule = pattern.New(`^-?[0-9]{1,9}$`)
+var percentRule = regexp.MustCompile(`^-?[0-9]{1,9}$`)
 
 func anyScalar(*tree.Node) string { return "" }
 

@@ -2,10 +2,9 @@ package tree
 
 import (
 	"cmp"
+	"regexp"
 	"strconv"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 // Each variable in the text is replaced by a token before the YAML is parsed, and each token by its value afterwards.
@@ -17,9 +16,9 @@ const (
 )
 
 var (
-	variable   = pattern.New(`\$\{([^}\n]*)\}`)
-	token      = pattern.New(string(tokenOpen) + `([0-9]+)` + string(tokenClose))
-	simpleName = pattern.New(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	variable   = regexp.MustCompile(`\$\{([^}\n]*)\}`)
+	token      = regexp.MustCompile(string(tokenOpen) + `([0-9]+)` + string(tokenClose))
+	simpleName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
 // tokenize replaces each ${NAME} by a token and stores the names.

@@ -5,18 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
-	"slipway/api/pattern"
 	"slipway/manifest/lines"
 )
 
 var (
-	yamlLine   = pattern.New(`^line (\d+): `)
-	yamlAnchor = pattern.New(`^unknown anchor '([^']+)' referenced`)
+	yamlLine   = regexp.MustCompile(`^line (\d+): `)
+	yamlAnchor = regexp.MustCompile(`^unknown anchor '([^']+)' referenced`)
 )
 
 // decode returns the root of the only document in the text, nil if it is empty.

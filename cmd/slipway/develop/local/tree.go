@@ -10,11 +10,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"slipway/api/pattern"
 	"slipway/api/tree"
 	"slipway/cmd/slipway/develop/diff"
 )
@@ -40,7 +40,7 @@ type Tree struct {
 }
 
 // temporary are names that editors give to files for a moment.
-var temporary = pattern.New(`^(?:4913|.*~|\..*\.sw[a-z]|\.#.*|#.*#|.*___jb_(?:tmp|old)___)$`)
+var temporary = regexp.MustCompile(`^(?:4913|.*~|\..*\.sw[a-z]|\.#.*|#.*#|.*___jb_(?:tmp|old)___)$`)
 
 // made are directories that hold what tools make on the machine of the developer, for its own system. If one is a
 // dependency of the process, the image has made its own.

@@ -3,19 +3,18 @@ package propose
 import (
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 var (
-	wsgi    = pattern.New(`WSGI_APPLICATION\s*=\s*["']([\w.]+)\.(\w+)["']`)
-	urlconf = pattern.New(`ROOT_URLCONF\s*=\s*["']([\w.]+)["']`)
+	wsgi    = regexp.MustCompile(`WSGI_APPLICATION\s*=\s*["']([\w.]+)\.(\w+)["']`)
+	urlconf = regexp.MustCompile(`ROOT_URLCONF\s*=\s*["']([\w.]+)["']`)
 	// djangoStart matches a route for the start page.
-	djangoStart = pattern.New(`(?:path|url)\(\s*r?["']\^?\$?["']`)
+	djangoStart = regexp.MustCompile(`(?:path|url)\(\s*r?["']\^?\$?["']`)
 	// djangoSecret matches a variable that settings read the secret from.
-	djangoSecret = pattern.New(`["']([A-Z][A-Z0-9_]*SECRET[A-Z0-9_]*|SECRET_KEY)["']`)
+	djangoSecret = regexp.MustCompile(`["']([A-Z][A-Z0-9_]*SECRET[A-Z0-9_]*|SECRET_KEY)["']`)
 )
 
 // settings returns the texts of the files that can have settings of Django, and their names.

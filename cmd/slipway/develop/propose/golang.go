@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/api/pattern"
 )
 
 const goPort = 8080
@@ -55,7 +54,7 @@ CMD ["%[4]s"]
 }
 
 // localModule matches a replacement by a directory of the source.
-var localModule = pattern.New(`(?m)=>\s+\.\.?/`)
+var localModule = regexp.MustCompile(`(?m)=>\s+\.\.?/`)
 
 // modules returns the steps that fetch the modules and copy the source.
 func (l *look) modules() string {
@@ -134,8 +133,8 @@ func (l *look) program(wanted string) (string, error) {
 }
 
 var (
-	module       = pattern.New(`(?m)^module\s+"?([^\s"]+)`)
-	majorVersion = pattern.New(`/v\d+$`)
+	module       = regexp.MustCompile(`(?m)^module\s+"?([^\s"]+)`)
+	majorVersion = regexp.MustCompile(`/v\d+$`)
 )
 
 // programName returns the name that go install gives a program. A Procfile expects it on the PATH, or in bin.
@@ -149,7 +148,7 @@ func (l *look) programName(dir string) string {
 	return "app"
 }
 
-var packageMain = pattern.New(`(?m)^package main\b`)
+var packageMain = regexp.MustCompile(`(?m)^package main\b`)
 
 // goFiles returns the names of the Go files in a directory, without tests.
 func (l *look) goFiles(dir string) []string {
@@ -162,7 +161,7 @@ func (l *look) isMain(dir string) bool {
 }
 
 // address is an address that a program listens on.
-var address = pattern.New(`"(localhost|127\.0\.0\.1|0\.0\.0\.0)?:(\d{2,5})"`)
+var address = regexp.MustCompile(`"(localhost|127\.0\.0\.1|0\.0\.0\.0)?:(\d{2,5})"`)
 
 // elsewhereListens are ports of databases, queues and mail servers, whose addresses programs have too.
 var elsewhereListens = []string{"25", "465", "587", "1025", "3306", "5432", "5672", "6379", "9092", "11211", "27017"}

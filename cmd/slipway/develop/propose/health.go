@@ -3,18 +3,17 @@ package propose
 import (
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 var (
 	// startPage matches a route of the server itself for /. One of a router can be below another path.
-	startPage = pattern.New("(?m)(?:\\b(?:app|server|fastify|http|mux|[a-z])\\.\\w+\\(|^\\s*get[ (])\\s*" +
+	startPage = regexp.MustCompile("(?m)(?:\\b(?:app|server|fastify|http|mux|[a-z])\\.\\w+\\(|^\\s*get[ (])\\s*" +
 		"[\"'`](?:GET )?/(?:\\{\\$\\})?[\"'`]")
 	// healthPage matches a route that is there for health checks.
-	healthPage = pattern.New("[\"'`](?:GET )?(/_?(?:health[a-z_-]*|up|ping|livez|readyz))/?[\"'`]")
+	healthPage = regexp.MustCompile("[\"'`](?:GET )?(/_?(?:health[a-z_-]*|up|ping|livez|readyz))/?[\"'`]")
 )
 
 // skipped are directories without sources of the app.

@@ -3,11 +3,11 @@ package propose
 import (
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"slipway/api"
-	"slipway/api/pattern"
 )
 
 const javaPort = 8080
@@ -16,10 +16,10 @@ const javaPort = 8080
 const javaDefault = "21"
 
 var (
-	javaVersion = pattern.New(`<(?:java\.version|maven\.compiler\.(?:release|source|target)|release)>(?:1\.)?(\d+)<|` +
+	javaVersion = regexp.MustCompile(`<(?:java\.version|maven\.compiler\.(?:release|source|target)|release)>(?:1\.)?(\d+)<|` +
 		`JavaLanguageVersion\.of\((\d+)\)|sourceCompatibility\s*=\s*\D*(\d+)`)
-	gradleVersion = pattern.New(`gradle-(\d+(?:\.\d+)?)`)
-	springPort    = pattern.New(`(?m)^\s*server\.port\s*[=:]\s*(\d+)|^server:\s*\n\s+port:\s*(\d+)`)
+	gradleVersion = regexp.MustCompile(`gradle-(\d+(?:\.\d+)?)`)
+	springPort    = regexp.MustCompile(`(?m)^\s*server\.port\s*[=:]\s*(\d+)|^server:\s*\n\s+port:\s*(\d+)`)
 )
 
 // java proposes the image of an app with Spring Boot, and returns its port.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"slipway/api"
-	"slipway/api/pattern"
 	"slipway/manifest"
 )
 
@@ -133,7 +133,7 @@ func (l *look) prisma(p *packageJSON, install string) string {
 // releases are the names that .nvmrc can have for long-term releases.
 var releases = map[string]string{"hydrogen": "18", "iron": "20", "jod": "22", "krypton": "24", "*": nodeDefault}
 
-var major = pattern.New(`\d+`)
+var major = regexp.MustCompile(`\d+`)
 
 func (l *look) nodeVersion(p *packageJSON) string {
 	from, asked := "engines.node in package.json", p.Engines.Node
@@ -174,7 +174,7 @@ func (l *look) nodeServer(p *packageJSON) (server []string, from string, err err
 }
 
 // variables matches the variables that a script sets for its program.
-var variables = pattern.New(`^(?:[A-Za-z_]\w*=[^\s'"$]*\s+)+`)
+var variables = regexp.MustCompile(`^(?:[A-Za-z_]\w*=[^\s'"$]*\s+)+`)
 
 // command returns the words of a script. One that needs a shell runs with npm.
 func command(script, name string) []string {
@@ -193,10 +193,10 @@ func command(script, name string) []string {
 }
 
 // listens finds the port in the source of a server.
-var listens = pattern.New(`(?:PORT\s*(?:\|\||\?\?)\s*["']?|\.listen\(\s*)(\d{2,5})`)
+var listens = regexp.MustCompile(`(?:PORT\s*(?:\|\||\?\?)\s*["']?|\.listen\(\s*)(\d{2,5})`)
 
 // portOption matches the port that a command sets.
-var portOption = pattern.New(`\s(?:-p|--port)[ =]?(\d{2,5})\b`)
+var portOption = regexp.MustCompile(`\s(?:-p|--port)[ =]?(\d{2,5})\b`)
 
 func (l *look) nodePort(p *packageJSON) int {
 	if found := portOption.FindStringSubmatch(p.Scripts["start"]); found != nil {

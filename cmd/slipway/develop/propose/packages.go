@@ -3,13 +3,12 @@ package propose
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 // lockVersion matches the version of the format of a lock file, by pnpm or by Yarn since version 2.
-var lockVersion = pattern.New(`(?m)^lockfileVersion: '?(\d+)|^__metadata:\n\s+version: (\d+)`)
+var lockVersion = regexp.MustCompile(`(?m)^lockfileVersion: '?(\d+)|^__metadata:\n\s+version: (\d+)`)
 
 // installers are the versions of pnpm and Yarn that write a format. The newest ones may not run on the Node of the app.
 var installers = map[string]string{

@@ -2,9 +2,8 @@ package propose
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 const pagesPort = 8080
@@ -63,7 +62,7 @@ var builders = []builder{
 }
 
 // exported matches the setting of Next that makes pages instead of a server.
-var exported = pattern.New(`output:\s*["']export["']`)
+var exported = regexp.MustCompile(`output:\s*["']export["']`)
 
 // built returns the framework that builds the pages of an app, or nil if the app has a server.
 func (l *look) built(p *packageJSON) *builder {

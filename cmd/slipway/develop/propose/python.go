@@ -2,10 +2,9 @@ package propose
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 const pythonPort = 8000
@@ -14,12 +13,12 @@ const pythonPort = 8000
 const pythonDefault = "3.13"
 
 var (
-	pythonVersion = pattern.New(`3\.\d+`)
+	pythonVersion = regexp.MustCompile(`3\.\d+`)
 	// pythonRange matches the versions that an app allows, and pythonBound one condition of them.
-	pythonRange = pattern.New(`(?m)^(?:requires-python|python|python_version)\s*=\s*["']([^"']+)["']`)
-	pythonBound = pattern.New(`([<>=~^]*)\s*3\.(\d+)`)
+	pythonRange = regexp.MustCompile(`(?m)^(?:requires-python|python|python_version)\s*=\s*["']([^"']+)["']`)
+	pythonBound = regexp.MustCompile(`([<>=~^]*)\s*3\.(\d+)`)
 	// requirementsFile matches a line that refers to other files: -r base.txt, -e . or ./lib.
-	requirementsFile = pattern.New(`(?m)^\s*(?:-[rce]\s|--(?:requirement|constraint|editable)|\.)`)
+	requirementsFile = regexp.MustCompile(`(?m)^\s*(?:-[rce]\s|--(?:requirement|constraint|editable)|\.)`)
 )
 
 // python proposes the image of an app in Python, and returns its port.
@@ -191,17 +190,17 @@ func (l *look) pythonMain() (module, from string) {
 var (
 	// pythonApp matches where an app with Flask or FastAPI is made, pythonMade where a function does that, pythonVariable
 	// where its usual name is set, and pythonFactory the function.
-	pythonApp      = pattern.New(`(?m)^(\w+)(?:\s*:\s*\w+)?\s*=\s*(?:\w+\.)?(?:FastAPI|Flask|Starlette)\(`)
-	pythonMade     = pattern.New(`(?m)^(app|application)\s*=\s*(?:create|make|get|build|init)_\w+\(`)
-	pythonVariable = pattern.New(`(?m)^(app|application)\s*=`)
-	pythonFactory  = pattern.New(`(?m)^def (create_app|make_app)\(`)
+	pythonApp      = regexp.MustCompile(`(?m)^(\w+)(?:\s*:\s*\w+)?\s*=\s*(?:\w+\.)?(?:FastAPI|Flask|Starlette)\(`)
+	pythonMade     = regexp.MustCompile(`(?m)^(app|application)\s*=\s*(?:create|make|get|build|init)_\w+\(`)
+	pythonVariable = regexp.MustCompile(`(?m)^(app|application)\s*=`)
+	pythonFactory  = regexp.MustCompile(`(?m)^def (create_app|make_app)\(`)
 )
 
 // pythonObject returns the app that a server has to load, as module:name, and the file that has it. If a function makes
 // the app, () follows.
 func (l *look) pythonObject() (object, from string) {
 	best := 0 // depth of the file, as the app is seldom below other files that use it
-	find := func(rule *pattern.Pattern, after string) func(name, text string) bool {
+	find := func(rule *regexp.Regexp, after string) func(name, text string) bool {
 		return func(name, text string) (more bool) {
 			found := rule.FindStringSubmatch(text)
 			module := strings.TrimSuffix(strings.TrimSuffix(name, ".py"), "/__init__")
@@ -211,7 +210,7 @@ func (l *look) pythonObject() (object, from string) {
 			return true
 		}
 	}
-	for _, rule := range []*pattern.Pattern{pythonApp, pythonVariable} {
+	for _, rule := range []*regexp.Regexp{pythonApp, pythonVariable} {
 		for _, name := range pythonMains {
 			if find(rule, "")(name+".py", l.read(name+".py")); object != "" {
 				return object, from

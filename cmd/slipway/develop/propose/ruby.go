@@ -5,8 +5,6 @@ import (
 	"path"
 	"regexp"
 	"strings"
-
-	"slipway/api/pattern"
 )
 
 const rubyPort = 3000
@@ -15,12 +13,12 @@ const rubyPort = 3000
 const rubyDefault = "3.4"
 
 var (
-	gem      = pattern.New(`(?m)^\s*gem\s+["']([\w-]+)["']`)
-	askedFor = pattern.New(`(?m)^\s*ruby\s+["']\D*(\d+\.\d+)`)
-	minor    = pattern.New(`\d+\.\d+`)
-	workdir  = pattern.New(`(?mi)^\s*WORKDIR\s+"?(/[^\s"]*)`)
+	gem      = regexp.MustCompile(`(?m)^\s*gem\s+["']([\w-]+)["']`)
+	askedFor = regexp.MustCompile(`(?m)^\s*ruby\s+["']\D*(\d+\.\d+)`)
+	minor    = regexp.MustCompile(`\d+\.\d+`)
+	workdir  = regexp.MustCompile(`(?mi)^\s*WORKDIR\s+"?(/[^\s"]*)`)
 	// railsStart matches a route for the start page.
-	railsStart = pattern.New(`(?m)^\s*root\b`)
+	railsStart = regexp.MustCompile(`(?m)^\s*root\b`)
 )
 
 // ruby proposes the image of an app in Ruby, and returns its port.
