@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/raftstore/reads"
 	"slipway/raftstore/state"
 )
 
@@ -28,7 +27,7 @@ func TestACallThatWritesWaitsForNoConfirmation(t *testing.T) {
 		}
 		err := s.Call(ctx, func(ctx context.Context) {
 			read(ctx)
-			if reads.CallOf(ctx).Term() == 0 {
+			if callOf(ctx).Term() == 0 {
 				t.Errorf("%s: the first read was confirmed", name)
 			}
 			if _, err := s.Propose(ctx, e); err != nil {

@@ -6,14 +6,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"slipway/raftstore/reads"
 	"slipway/raftstore/state"
 )
 
 // Linearizable returns a view that contains every write acknowledged before the call. Only the leader can return one.
 func (s *Store) Linearizable(ctx context.Context) (*state.View, error) {
-	if !reads.CallOf(ctx).Reads(s.provenTerm()) {
-		if err := s.confirmations.Wait(ctx, s.confirm); err != nil {
+	if !callOf(ctx).reads(s.provenTerm()) {
+		if err := s.confirmations.wait(ctx, s.confirm); err != nil {
 			return nil, err
 		}
 	}
@@ -26,8 +25,8 @@ func (s *Store) Linearizable(ctx context.Context) (*state.View, error) {
 // Call runs one call of a client (reads.Call). An error means that what it has read may be out of date, so its answer
 // must not be used.
 func (s *Store) Call(ctx context.Context, run func(context.Context)) error {
-	return reads.Run(ctx, run, func(ctx context.Context, term uint64) error {
-		err := s.confirmations.Wait(ctx, s.confirm)
+	return runCall(ctx, run, func(ctx context.Context, term uint64) error {
+		err := s.confirmations.wait(ctx, s.confirm)
 		if err == nil && s.raft.CurrentTerm() != term {
 			err = s.explain(raft.ErrNotLeader) // another server may have led since the call has read
 		}

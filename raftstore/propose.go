@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"slipway/api"
-	"slipway/raftstore/reads"
 	"slipway/raftstore/state"
 )
 
@@ -50,10 +49,10 @@ func (s *Store) Propose(ctx context.Context, e state.Entry) (state.Result, error
 	if len(parts) == 0 {
 		return state.Result{}, refused
 	}
-	whole, call := initialResult(parts, refused), reads.CallOf(ctx)
+	whole, call := initialResult(parts, refused), callOf(ctx)
 	for _, b := range parts {
 		results, err := s.apply(ctx, proposal{encoded: b, count: 1, term: call.Term()})
-		call.Proposed(err) // also if it was rejected, because that happens in the log too
+		call.proposed(err) // also if it was rejected, because that happens in the log too
 		if err != nil {
 			return state.Result{}, err
 		}

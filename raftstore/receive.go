@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"slipway/raftstore/boltlog"
-	"slipway/raftstore/reads"
 )
 
 // receiver is a transport that prevents a replica from going back. If a leader has outdated information about this
@@ -16,7 +15,7 @@ import (
 // older ones, and at last the snapshot, which it installs. But everything that was applied is committed, the same on
 // all replicas, and on disk here. So the receiver uses only the new part of what is sent.
 type receiver struct {
-	*reads.Heartbeats
+	*heartbeats
 	log *boltlog.Log
 	out chan raft.RPC
 }
@@ -28,8 +27,8 @@ type progress interface {
 	GetConfiguration() raft.ConfigurationFuture
 }
 
-func newReceiver(w *reads.Heartbeats, log *boltlog.Log) *receiver {
-	return &receiver{Heartbeats: w, log: log, out: make(chan raft.RPC)}
+func newReceiver(w *heartbeats, log *boltlog.Log) *receiver {
+	return &receiver{heartbeats: w, log: log, out: make(chan raft.RPC)}
 }
 
 // Consumer returns the incoming requests.
@@ -45,7 +44,7 @@ func (r *receiver) SetHeartbeatHandler(func(raft.RPC)) {}
 func (r *receiver) run(p progress, done <-chan struct{}) {
 	for {
 		select {
-		case rpc := <-r.Heartbeats.Consumer():
+		case rpc := <-r.heartbeats.Consumer():
 			switch cmd := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
 				rpc.Command = limitCommit(r.fit(cmd, p.AppliedIndex()))

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"slipway/raftstore/codec"
-	"slipway/raftstore/reads"
 	"slipway/raftstore/state"
 )
 
@@ -95,7 +94,7 @@ func TestOnlyWhatWasAppliedIsTakenForGranted(t *testing.T) {
 	if err := log.DeleteRange(1, 1); err != nil {
 		t.Fatal(err)
 	}
-	r := newReceiver(reads.NewHeartbeats(c.links["s1"]), log)
+	r := newReceiver(newHeartbeats(c.links["s1"]), log)
 	offer := &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: 2, Term: 2}}}
 	if got := r.fit(offer, 1); got != offer {
 		t.Errorf("it became %+v", got)
@@ -184,7 +183,7 @@ func TestANewVoterCanLead(t *testing.T) {
 	if err := log.StoreLogs([]*raft.Log{{Index: 1, Term: 1}, {Index: 2, Term: 3}}); err != nil {
 		t.Fatal(err)
 	}
-	r := newReceiver(reads.NewHeartbeats(c.links["s1"]), log)
+	r := newReceiver(newHeartbeats(c.links["s1"]), log)
 	known := members{{ID: "s1", Suffrage: raft.Voter}, {ID: "s2", Suffrage: raft.Nonvoter}}
 	for name, v := range map[string]struct {
 		candidate   string
@@ -222,7 +221,7 @@ func TestHeartbeatsTakeTheirTurn(t *testing.T) {
 	log, _ := c.files("s1")
 	defer log.Close()
 	quick := &shortcut{Transport: c.links["s1"]}
-	newReceiver(reads.NewHeartbeats(quick), log).SetHeartbeatHandler(func(raft.RPC) {})
+	newReceiver(newHeartbeats(quick), log).SetHeartbeatHandler(func(raft.RPC) {})
 	if quick.taken {
 		t.Error("the transport hands heartbeats past the others")
 	}

@@ -19,7 +19,6 @@ import (
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/codec"
 	"slipway/raftstore/failover"
-	"slipway/raftstore/reads"
 	"slipway/raftstore/state"
 )
 
@@ -67,10 +66,10 @@ type Store struct {
 	closed     chan struct{}
 	grouped    chan struct{} // closed when the grouping goroutine has ended
 	closeOnce  sync.Once
-	heartbeats *reads.Heartbeats
+	heartbeats *heartbeats
 	barrier    atomic.Uint64 // the term in which a barrier was passed
 	// confirmations are for reads.
-	confirmations reads.Confirmations
+	confirmations confirmations
 	watchdog      *watchdog
 	fsm           *fsm
 	incoming      *receiver
@@ -141,7 +140,7 @@ func (s *Store) start() error {
 		transport = t
 	}
 	transport = s.watchdog.gate.around(transport)
-	s.heartbeats = reads.NewHeartbeats(transport)
+	s.heartbeats = newHeartbeats(transport)
 	s.incoming = newReceiver(s.heartbeats, s.log)
 	known, err := raft.HasExistingState(s.log, s.log, snaps)
 	if err != nil {
@@ -226,7 +225,7 @@ func (s *Store) IsLeader() bool { return s.raft.State() == raft.Leader }
 
 // Barrier returns when all entries committed before the call are applied here.
 func (s *Store) Barrier(ctx context.Context) error {
-	if err := reads.Await(ctx, s.raft.Barrier(applyTimeout)); err != nil {
+	if err := awaitConfirmation(ctx, s.raft.Barrier(applyTimeout)); err != nil {
 		return s.explain(err)
 	}
 	return nil

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"slipway/api"
-	"slipway/raftstore/processes"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/processes"
 )
 
 // reportFormat is the format that introduced the encoding of encodeReports. Each process of a rack is reported when it

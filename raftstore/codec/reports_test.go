@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"slipway/api"
-	"slipway/raftstore/processes"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/processes"
 )
 
 func drawStatuses(t *rapid.T) map[api.ProcessID]api.ProcessStatus {

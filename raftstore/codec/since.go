@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"slipway/api"
-	"slipway/raftstore/processes"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/processes"
 )
 
 // If a field of a command, or of a value in it, was added in a later format, it has the tag `since:"N"` and the JSON

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/raftstore/state/view"
 )
 
 // story applies commands a second apart.
@@ -81,7 +80,7 @@ func (s *story) reaches(token, want string, apps ...*api.App) {
 
 // TestTokensFollowApps: a token does not reach the next app with the name of its own, unless it creates that one itself.
 func TestTokensFollowApps(t *testing.T) {
-	s := newStory(t, view.FormatApart)
+	s := newStory(t, FormatApart)
 	s.token("early", "reports")
 	first := s.create("ann", "reports")
 	s.token("old", "reports")
@@ -120,7 +119,7 @@ func TestTokensFollowApps(t *testing.T) {
 
 // TestAnAppWithoutAReleaseHasAHistoryToo: it leaves no record when it is deleted, but its builds leave logs.
 func TestAnAppWithoutAReleaseHasAHistoryToo(t *testing.T) {
-	s := newStory(t, view.FormatApart)
+	s := newStory(t, FormatApart)
 	first := s.create("ann", "reports")
 	s.do("ann", UndeleteApp{App: s.remove("reports")})
 	if back, _ := s.View().App("reports"); !back.NameSince().Equal(first.Created) {
@@ -137,7 +136,7 @@ func TestAnAppWithoutAReleaseHasAHistoryToo(t *testing.T) {
 
 // TestTokensOfAnOlderFormatKeepTheirApps: they go by name until the upgrade is finished, and then keep what they have.
 func TestTokensOfAnOlderFormatKeepTheirApps(t *testing.T) {
-	s := newStory(t, view.FormatApart-1)
+	s := newStory(t, FormatApart-1)
 	first, gone := s.create("ann", "reports"), s.create("ann", "gone")
 	s.token("old", "gone", "reports")
 	s.remove("reports")
@@ -155,7 +154,7 @@ func TestTokensOfAnOlderFormatKeepTheirApps(t *testing.T) {
 			t.Errorf("the snapshot has %s, at which an older server would stop", word)
 		}
 	}
-	s.do("ann", RaiseFormat{To: view.FormatApart})
+	s.do("ann", RaiseFormat{To: FormatApart})
 	s.remove("reports")
 	third := s.create("ann", "reports")
 	s.reaches("old", "yyyn", first, second, gone, third)
@@ -175,7 +174,7 @@ func (s *story) kept(kind string, app api.AppName) (n int) {
 // TestAFloodDisplacesOnlyItsOwnEvents: neither a user nor an app can push other events out of the record, also not by
 // using many names. The record stays bounded, and a restored replica keeps the same.
 func TestAFloodDisplacesOnlyItsOwnEvents(t *testing.T) {
-	s := newStory(t, view.FormatApart)
+	s := newStory(t, FormatApart)
 	s.create("ann", "shop")
 	s.do("ann", LockApp{App: "shop", Locked: true})
 	s.do("node/n1", RegisterNode{Node: api.Node{ID: "n1", Name: "one", BootID: "1", Capacity: api.Amount{CPU: 1, Memory: 1}}})
@@ -197,7 +196,7 @@ func TestAFloodDisplacesOnlyItsOwnEvents(t *testing.T) {
 	replica := &story{s.State, t, s.now}
 	replica.restart()
 	for _, one := range []*story{s, replica} {
-		for i := range view.EventsMax + 100 {
+		for i := range eventsMax + 100 {
 			name := api.AppName(fmt.Sprint("app", i%20))
 			if i < 20 {
 				one.do("mallory", CreateApp{App: api.App{Name: name}})
@@ -207,10 +206,10 @@ func TestAFloodDisplacesOnlyItsOwnEvents(t *testing.T) {
 		}
 	}
 	after := s.View().Events()
-	if len(after) != 2*view.EventsMax || !slices.Equal(after[:len(before)], before) {
+	if len(after) != 2*eventsMax || !slices.Equal(after[:len(before)], before) {
 		t.Errorf("%d events are kept, the first is %+v", len(after), after[0])
 	}
-	if n := s.kept("app.expires", "shop"); n < EventsKept+view.EventsMax/21 {
+	if n := s.kept("app.expires", "shop"); n < EventsKept+eventsMax/21 {
 		t.Errorf("the floods of others leave %d events of shop", n)
 	}
 	if !bytes.Equal(bytesOf(t, s.State), bytesOf(t, replica.State)) {
@@ -220,7 +219,7 @@ func TestAFloodDisplacesOnlyItsOwnEvents(t *testing.T) {
 
 // TestEventsAge: old events go, but a quiet rack keeps its last ones, and one wrong clock removes next to nothing.
 func TestEventsAge(t *testing.T) {
-	s := newStory(t, view.FormatApart)
+	s := newStory(t, FormatApart)
 	s.create("ann", "shop")
 	toggle := func(n int) {
 		for i := range n {
@@ -229,7 +228,7 @@ func TestEventsAge(t *testing.T) {
 	}
 	toggle(3 * EventsKept / 2)
 	count := len(s.View().Events())
-	s.now = s.now.Add(view.AuditAge - time.Hour)
+	s.now = s.now.Add(auditAge - time.Hour)
 	if s.do("bob", CreateApp{App: api.App{Name: "one"}}); len(s.View().Events()) != count+1 {
 		t.Errorf("before their time, %d events are left of %d", len(s.View().Events()), count+1)
 	}
@@ -251,7 +250,7 @@ func TestEventsAge(t *testing.T) {
 // TestPlansKeepToTheAddressesOfANode: a plan from an older view does not overfill a node. Before the format that counts
 // addresses it does, as older servers that apply the same log would.
 func TestPlansKeepToTheAddressesOfANode(t *testing.T) {
-	for format, want := range map[uint32]int{view.FormatApart - 1: 0, view.FormatApart: 2} {
+	for format, want := range map[uint32]int{FormatApart - 1: 0, FormatApart: 2} {
 		s := newStory(t, format)
 		s.do("rack", ConfigureRack{Rack: Rack{Name: "test", Domain: "rack.test", Network: "10.192.0.0/10"}})
 		s.create("ann", "shop")

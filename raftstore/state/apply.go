@@ -4,14 +4,6 @@ import (
 	"io"
 
 	"slipway/api"
-	"slipway/raftstore/apps"
-	"slipway/raftstore/canaries"
-	"slipway/raftstore/managed"
-	"slipway/raftstore/passes"
-	"slipway/raftstore/pools"
-	"slipway/raftstore/state/access"
-	"slipway/raftstore/state/backups"
-	"slipway/raftstore/state/view"
 )
 
 // State is what entries are applied to. It is not safe for concurrent use, but its views are.
@@ -24,7 +16,7 @@ type State struct {
 
 // New returns an empty state.
 func New() *State {
-	return &State{view: view.New()}
+	return &State{view: newView()}
 }
 
 // View returns the current state. It copies nothing, and the view never changes.
@@ -98,37 +90,17 @@ func (s *State) apply(index uint64, e Entry, c *change, before Changes, joined b
 	}
 	err := c.apply(e.Command)
 	if err != nil {
-		if joined && c.Wrote() {
+		if joined && c.wrote {
 			return r, false
 		}
 		c.begin(s, index, e, before) // discard what a rejected command wrote before it failed
 	}
 	c.keepEvents()
 	if e.Request != "" {
-		c.SaveOutcome(e.Request, view.Outcome{At: e.At, Err: err, Value: c.value})
+		c.saveOutcome(e.Request, Outcome{At: e.At, Err: err, Value: c.value})
 	}
 	s.view = &c.View
-	return Result{Err: err, Dropped: c.dropped, Value: c.value, Changes: c.Changes, Events: c.Happened}, true
-}
-
-// change is an entry being applied.
-type change struct {
-	view.Change
-	dropped []string // parts of the command that were no longer valid
-	value   string   // what the command returns
-	// planned is the index of the state that the current plan was made from; 0 for no plan.
-	planned uint64
-	// unheard means that events about single processes would be neither kept nor read.
-	unheard bool
-}
-
-// begin starts to change the current state.
-func (c *change) begin(s *State, index uint64, e Entry, before Changes) {
-	*c = change{
-		Change:  view.Change{At: e.At, Actor: e.Actor, Reason: e.Reason, Changes: before},
-		unheard: s.Quiet && !byUser(e.Actor),
-	}
-	c.Begin(s.view, index, s.tx)
+	return Result{Err: err, Dropped: c.dropped, Value: c.value, Changes: c.changes, Events: c.happened}, true
 }
 
 // apply calls the method for a command.
@@ -138,7 +110,7 @@ func (c *change) apply(cmd Command) *api.Error {
 		return c.createApp(cmd)
 	case DeleteApp:
 		return c.deleteApp(cmd)
-	case apps.Command:
+	case appMark:
 		return c.markApp(cmd)
 	case PauseApp:
 		return c.pauseApp(cmd)
@@ -156,7 +128,7 @@ func (c *change) apply(cmd Command) *api.Error {
 		return c.createDeployment(cmd)
 	case CancelDeployment:
 		return c.cancelDeployment(cmd)
-	case canaries.Command:
+	case canaryCommand:
 		return c.moveCanaries(cmd)
 	case UpdateDeployment:
 		return c.updateDeployment(cmd)
@@ -187,13 +159,13 @@ func (c *change) apply(cmd Command) *api.Error {
 	case Reap:
 		return c.reap(cmd)
 	case PutBackup:
-		return backups.Put(&c.Change, cmd.Backup)
+		return c.putBackup(cmd.Backup)
 	case DropBackup:
-		return backups.Drop(&c.Change, cmd.App, cmd.Backup)
+		return c.dropBackup(cmd.App, cmd.Backup)
 	case StoreBackup:
-		return backups.Stored(&c.Change, cmd)
+		return c.storeBackup(cmd)
 	case DropLeftovers:
-		return backups.DropLeftovers(&c.Change, cmd.Names)
+		return c.dropLeftovers(cmd.Names)
 	case SetTimer:
 		return c.setTimer(cmd)
 	case RunTimer:
@@ -207,9 +179,9 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 	switch cmd := cmd.(type) {
 	case PutPool:
 		return c.putPoolCommand(cmd)
-	case pools.Command:
+	case fleetCommand:
 		return c.changeFleet(cmd)
-	case managed.Command:
+	case cloudCommand:
 		return c.changeCloud(cmd)
 	case RegisterNode:
 		return c.registerNode(cmd)
@@ -226,11 +198,11 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 	case RefuseTwin:
 		return c.refuseTwin(cmd)
 	case PutToken:
-		return access.PutToken(&c.Change, cmd.Token)
+		return c.putToken(cmd.Token)
 	case DeleteToken:
-		return access.DeleteToken(&c.Change, cmd.ID)
-	case passes.Command:
-		return access.ChangePasses(&c.Change, cmd)
+		return c.deleteToken(cmd.ID)
+	case passCommand:
+		return c.changePasses(cmd)
 	case ConfigureRack:
 		return c.configureRack(cmd)
 	case PutServer:
@@ -238,13 +210,13 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 	case RemoveServer:
 		return c.removeServer(cmd)
 	case PutAuthority:
-		return access.PutAuthority(&c.Change, cmd.Authority)
+		return c.putAuthority(cmd.Authority)
 	case RemoveAuthority:
-		return access.RemoveAuthority(&c.Change, cmd.Fingerprint, cmd.Left)
+		return c.removeAuthority(cmd.Fingerprint, cmd.Left)
 	case SwitchAuthority:
-		return access.SwitchAuthority(&c.Change, cmd.Fingerprint)
+		return c.switchAuthority(cmd.Fingerprint)
 	case LeaveBehind:
-		return access.LeaveBehind(&c.Change, cmd.Machines)
+		return c.leaveBehind(cmd.Machines)
 	case PutHolding:
 		return c.putHolding(cmd)
 	case PutRegistry:
@@ -252,9 +224,13 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 	case RemoveRegistry:
 		return c.removeRegistry(cmd)
 	case PutBackupStore:
-		return backups.PutStore(&c.Change, cmd.Store)
+		return c.putBackupStore(cmd.Store)
 	case RemoveBackupStore:
-		return backups.RemoveStore(&c.Change)
+		return c.removeBackupStore()
+	case PutLogDrain:
+		return c.putDrain(cmd.Drain)
+	case RemoveLogDrain:
+		return c.removeDrain(cmd.Name)
 	case RaiseFormat:
 		return c.raiseFormat(cmd)
 	case MoveHost:
@@ -269,20 +245,9 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 	return c.applyToVolumes(cmd)
 }
 
-// configureRack stores the settings of the rack.
-func (c *change) configureRack(cmd ConfigureRack) *api.Error {
-	what := "rack.changed"
-	if c.Rack().ClusterID == "" {
-		what = "rack.created"
-	}
-	c.SaveRack(cmd.Rack)
-	c.Event(what, "", c.Rack().Name, "")
-	return nil
-}
-
 // Decode reads a snapshot.
 func Decode(r io.Reader) (*State, error) {
-	v, err := view.Decode(r, Formats())
+	v, err := decodeView(r, Formats())
 	if err != nil {
 		return nil, err
 	}

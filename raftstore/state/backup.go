@@ -1,13 +1,13 @@
 package state
 
 import (
-	"slipway/api"
-	"slipway/raftstore/buckets"
-	"slipway/raftstore/state/view"
-)
+	"fmt"
+	"iter"
+	"slices"
 
-// FormatBackups is the first format in which the rack keeps backups of resources.
-const FormatBackups = 4
+	"slipway/api"
+	"slipway/raftstore/state/table"
+)
 
 // PutBackup records the start, the progress, another try or the result of a backup. When one has ended, old backups of
 // the same resource above its limit are removed.
@@ -23,19 +23,107 @@ type DropBackup struct {
 func (PutBackup) Type() string  { return "put_backup" }
 func (DropBackup) Type() string { return "drop_backup" }
 
-// FormatStores is the first format in which the rack also keeps backups in a bucket, and in which a process can have
-// its own variables.
-const FormatStores = 5
-
-// What package buckets says about the bucket outside the rack.
-type (
-	BackupStore       = buckets.BackupStore
-	Leftover          = buckets.Leftover
-	PutBackupStore    = buckets.PutBackupStore
-	RemoveBackupStore = buckets.RemoveBackupStore
-	StoreBackup       = buckets.StoreBackup
-	DropLeftovers     = buckets.DropLeftovers
-)
-
 // BackupName is the name of a backup in a bucket, below the ID of the rack.
-func BackupName(b *api.Backup) string { return view.BackupName(b) }
+func BackupName(b *api.Backup) string {
+	return fmt.Sprintf("%s/%s", b.Service(), b.ID)
+}
+
+// Backups returns the backups of a resource, which is given by its service, or of all resources of an app, newest
+// first.
+func (v *View) Backups(app api.AppName, service api.ServiceName) []*api.Backup {
+	prefix := string(app) + "/"
+	if service != "" {
+		prefix += string(service) + "/"
+	}
+	return slices.SortedStableFunc(v.backups.Values(prefix), func(a, b *api.Backup) int {
+		return b.Created.Compare(a.Created)
+	})
+}
+
+// AllBackups iterates over the backups of all apps that exist.
+func (v *View) AllBackups() iter.Seq[*api.Backup] { return v.backups.Values("") }
+
+// Backup returns a backup by its name in a bucket.
+func (v *View) Backup(name string) (*api.Backup, bool) { return v.backups.Get(name) }
+
+// BackupsOpen iterates over the backups that are being made or tried again.
+func (v *View) BackupsOpen() iter.Seq[*api.Backup] { return table.Joined(v.backupsOpen, "", v.backups) }
+
+// saveBackup stores a backup.
+func (c *change) saveBackup(b api.Backup) {
+	key := BackupName(&b)
+	put(c, &c.backups, key, &b)
+	set(c, &c.backupsOpen, b.Status == api.BackupRunning, key, key)
+	c.changes.MarkApp(b.App)
+}
+
+// eraseBackup removes the record of a backup.
+func (c *change) eraseBackup(b *api.Backup) {
+	key := BackupName(b)
+	drop(c, &c.backupsOpen, key)
+	drop(c, &c.backups, key)
+	c.changes.MarkApp(b.App)
+}
+
+// forgetBackup deletes a backup; the servers and the bucket then remove its files.
+func (c *change) forgetBackup(b *api.Backup) {
+	c.leaveInBucket(b)
+	c.eraseBackup(b)
+}
+
+// putBackup records the start, the progress, another try or the result of a backup.
+func (c *change) putBackup(b api.Backup) *api.Error {
+	a, known := c.App(b.App)
+	if !known {
+		return api.NotFound("app", string(b.App), nil)
+	}
+	old, again := c.Backup(BackupName(&b))
+	if again && b.Elsewhere == "" { // it may have been uploaded while it was tried
+		b.Elsewhere = old.Elsewhere
+	}
+	if b.Status != api.BackupRunning {
+		if !again || old.Status != api.BackupRunning {
+			return api.Errorf(api.CodeConflict, "backup %s does not run", b.ID)
+		}
+		if b.Keep == 0 && c.Format() >= FormatVolumes {
+			b.Keep = c.backupLimit(a, b.Resource)
+		}
+		c.saveBackup(b)
+		c.event("backup."+string(b.Status), b.App, string(b.Resource), b.Message)
+		c.forgetOldBackups(a, &b)
+		return nil
+	}
+	if a.Deleting {
+		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
+	}
+	for _, other := range c.Backups(b.App, b.Resource.Service()) {
+		if other.Status == api.BackupRunning && other.ID != b.ID {
+			return api.Errorf(api.CodeConflict, "backup %s of %s has not ended", other.ID, b.Resource)
+		}
+	}
+	c.saveBackup(b)
+	if !again || old.Status != api.BackupRunning {
+		c.event("backup.started", b.App, string(b.Resource), string(b.ID))
+	}
+	return nil
+}
+
+// dropBackup deletes a backup that has ended.
+func (c *change) dropBackup(app api.AppName, id api.BackupID) *api.Error {
+	var known []string
+	for _, b := range c.Backups(app, "") {
+		if known = append(known, string(b.ID)); b.ID != id {
+			continue
+		}
+		if b.Status == api.BackupRunning {
+			return api.Errorf(api.CodeConflict, "backup %s has not ended", b.ID)
+		}
+		if c.backupInRestore(b) {
+			return api.Errorf(api.CodeConflict, "backup %s is being restored", b.ID)
+		}
+		c.forgetBackup(b)
+		c.event("backup.deleted", b.App, string(b.Resource), string(b.ID))
+		return nil
+	}
+	return api.NotFoundSee("backup", string(id), known, "slipway resources backups -a "+string(app))
+}

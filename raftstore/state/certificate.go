@@ -2,66 +2,331 @@ package state
 
 import (
 	"cmp"
+	"iter"
+	"slices"
+	"time"
 
 	"slipway/api"
-	"slipway/raftstore/certificates"
-	"slipway/raftstore/state/certify"
 )
 
-// FormatCertificates is the first format in which the rack has certificates for the domains of apps.
-const FormatCertificates = 6
+// CertificatesMax is the maximum number of certificates. Every router has all of them.
+const CertificatesMax = 5000
 
-// CertificatesMax is the maximum number of certificates.
-const CertificatesMax = certify.Max
+// Certificate is a certificate for host names of apps, or one that the rack has not got yet.
+type Certificate struct {
+	ID    string // the host name, if the rack requests the certificate itself
+	Hosts []string
+	// Automatic means that the rack requests and renews it.
+	Automatic bool      `json:",omitempty"`
+	Chain     string    // PEM, the certificate itself first; "" until there is one
+	Sealed    []byte    // the key, encrypted with the servers' keyring
+	Issuer    string    `json:",omitempty"`
+	From      time.Time `json:",omitzero"`
+	Until     time.Time `json:",omitzero"`
+	// Renew is when the rack requests the next one.
+	Renew time.Time `json:",omitzero"`
+	// Problem says why the last request failed, and Next is when the rack tries again. Failures counts those in a row for
+	// which it asked the authority.
+	Problem  string    `json:",omitempty"`
+	Failures int       `json:",omitempty"`
+	Next     time.Time `json:",omitzero"`
+	// Order is what the rack has ordered and not got yet.
+	Order   *CertificateOrder `json:",omitempty"`
+	Version uint64            // set by Apply when the chain changes
+}
 
-// What package certificates says about them.
+// Info returns the certificate without its key, for callers.
+func (r *Certificate) Info() api.Certificate {
+	return api.Certificate{
+		ID: r.ID, Hosts: r.Hosts, Issuer: r.Issuer, From: r.From, Until: r.Until, Automatic: r.Automatic,
+		Renew: r.Renew, Problem: r.Problem, Next: r.Next,
+	}
+}
+
+// Due returns when the rack must request the certificate.
+func (r *Certificate) Due() time.Time {
+	if r.Next.After(r.Renew) {
+		return r.Next
+	}
+	return r.Renew
+}
+
+// CertificateOrder is an open order at an authority. Any leader can continue it.
+type CertificateOrder struct {
+	URL     string
+	Account string // URL of the account that has ordered
+	Sealed  []byte // the key of the certificate, encrypted with the servers' keyring
+}
+
+// TicketKeys are the keys with which all routers encrypt the tickets for TLS sessions.
+type TicketKeys struct {
+	Sealed  []byte // encrypted with the servers' keyring
+	Changed time.Time
+	Version uint64 // set by Apply
+}
+
+// Commands about certificates.
 type (
-	Certificate       = certificates.Certificate
-	CertificateOrder  = certificates.Order
-	Certifier         = certificates.Certifier
-	CertifierSecrets  = certificates.CertifierSecrets
-	DNSProvider       = certificates.DNSProvider
-	TicketKeys        = certificates.TicketKeys
-	PutCertificate    = certificates.PutCertificate
-	FailCertificate   = certificates.FailCertificate
-	PutOrder          = certificates.PutOrder
-	RenewCertificate  = certificates.RenewCertificate
-	RemoveCertificate = certificates.RemoveCertificate
-	SetChallenges     = certificates.SetChallenges
-	PutCertifier      = certificates.PutCertifier
-	RemoveCertifier   = certificates.RemoveCertifier
-	PutDNSProvider    = certificates.PutDNSProvider
-	RemoveDNSProvider = certificates.RemoveDNSProvider
-	PutTicketKeys     = certificates.PutTicketKeys
-	UseCertificate    = certificates.UseCertificate
+	// PutCertificate stores a certificate, and replaces the one with the same ID.
+	PutCertificate struct{ Certificate Certificate }
+	// FailCertificate records why a host name has no certificate or no new one, and when to try again.
+	FailCertificate struct {
+		Host, Problem string
+		Next          time.Time
+		// Asked means that the authority was asked, which it limits.
+		Asked bool `json:",omitempty"`
+		// Ended means that nothing can come of the order any more.
+		Ended bool `json:",omitempty"`
+	}
+	// PutOrder stores an order before anything is done with it.
+	PutOrder struct {
+		Host  string
+		Order CertificateOrder
+	}
+	// RenewCertificate makes the rack request a certificate at once.
+	RenewCertificate  struct{ ID string }
+	RemoveCertificate struct{ ID string }
+	// SetChallenges replaces the questions about a host name that routers answer.
+	SetChallenges struct {
+		Host       string
+		Challenges []api.Challenge
+	}
+	// PutCertifier sets the authority, or stores what has become of the rack's account there.
+	PutCertifier struct{ Certifier Certifier }
+	// RemoveCertifier ends the requests. Certificates stay until they expire.
+	RemoveCertifier struct{}
+	// PutDNSProvider stores a DNS provider, and replaces the one with the same name.
+	PutDNSProvider    struct{ Provider DNSProvider }
+	RemoveDNSProvider struct{ Name string }
+	// PutTicketKeys replaces the keys for the tickets of TLS sessions.
+	PutTicketKeys struct{ Keys TicketKeys }
+	// UseCertificate makes routers prefer a certificate for the domains of a service, whatever its manifest says. ""
+	// leaves it to the manifest again.
+	UseCertificate struct {
+		Key api.ServiceKey
+		ID  string `json:",omitempty"`
+	}
 )
 
-// applyToEdge handles the commands about what connects the rack with services outside.
-func (c *change) applyToEdge(cmd Command) *api.Error {
+// Type names of the commands in the log.
+func (PutCertificate) Type() string    { return "put_certificate" }
+func (FailCertificate) Type() string   { return "fail_certificate" }
+func (PutOrder) Type() string          { return "put_certificate_order" }
+func (RenewCertificate) Type() string  { return "renew_certificate" }
+func (RemoveCertificate) Type() string { return "remove_certificate" }
+func (SetChallenges) Type() string     { return "set_challenges" }
+func (PutCertifier) Type() string      { return "put_certifier" }
+func (RemoveCertifier) Type() string   { return "remove_certifier" }
+func (PutDNSProvider) Type() string    { return "put_dns_provider" }
+func (RemoveDNSProvider) Type() string { return "remove_dns_provider" }
+func (PutTicketKeys) Type() string     { return "put_ticket_keys" }
+func (UseCertificate) Type() string    { return "use_certificate" }
+
+// challenges are the open questions of authorities about a host name.
+type challenges struct{ List []api.Challenge }
+
+// theCertifier and theTicketKeys are the keys of the only records in their tables.
+const (
+	theCertifier  = "certifier"
+	theTicketKeys = "tickets"
+)
+
+// Certificates iterates over the certificates, by ID.
+func (v *View) Certificates() iter.Seq[*Certificate] { return v.certificates.Values("") }
+
+// Certificate returns a certificate.
+func (v *View) Certificate(id string) (*Certificate, bool) {
+	return v.certificates.Get(id)
+}
+
+// CertificateIDs returns the IDs of all certificates.
+func (v *View) CertificateIDs() []string { return v.certificates.Keys() }
+
+// Challenges returns the open questions of authorities about a host name.
+func (v *View) Challenges(host string) []api.Challenge {
+	if q, ok := v.challenges.Get(host); ok {
+		return q.List
+	}
+	return nil
+}
+
+// TicketKeys returns the keys for the tickets of TLS sessions.
+func (v *View) TicketKeys() (*TicketKeys, bool) { return v.ticketKeys.Get(theTicketKeys) }
+
+// certifyTable adds to a route table what routers need for certificates.
+func (v *View) certifyTable(t *api.RouteTable) {
+	if k, ok := v.TicketKeys(); ok {
+		t.Certificates = append(t.Certificates, api.CertificateVersion{ID: api.TicketKeysID, Version: k.Version})
+	}
+	for q := range v.challenges.Values("") {
+		t.Challenges = append(t.Challenges, q.List...)
+	}
+	for r := range v.Certificates() {
+		if r.Chain != "" {
+			t.Certificates = append(t.Certificates, api.CertificateVersion{ID: r.ID, Version: r.Version})
+		}
+	}
+}
+
+func (c *change) saveCertificate(r Certificate) { put(c, &c.certificates, r.ID, &r) }
+
+func (c *change) eraseCertificate(id string) { drop(c, &c.certificates, id) }
+
+func (c *change) saveTicketKeys(r TicketKeys) { put(c, &c.ticketKeys, theTicketKeys, &r) }
+
+// saveChallenges replaces the open questions of authorities about a host name.
+func (c *change) saveChallenges(host string, list []api.Challenge) {
+	if len(list) == 0 {
+		drop(c, &c.challenges, host)
+		return
+	}
+	put(c, &c.challenges, host, &challenges{List: list})
+}
+
+// applyToCertificates handles the commands about certificates.
+func (c *change) applyToCertificates(cmd Command) *api.Error {
 	switch cmd := cmd.(type) {
-	case PutCertificate, FailCertificate, RenewCertificate, RemoveCertificate, SetChallenges, PutOrder,
-		PutCertifier, RemoveCertifier, PutDNSProvider, RemoveDNSProvider, PutTicketKeys:
-		return certify.Apply(&c.Change, cmd)
+	case PutCertificate:
+		return c.putCertificate(cmd)
+	case FailCertificate:
+		return c.failCertificate(cmd)
+	case RenewCertificate:
+		return c.renewCertificate(cmd)
+	case RemoveCertificate:
+		return c.removeCertificate(cmd)
+	case SetChallenges:
+		return c.setChallenges(cmd)
+	case PutOrder:
+		return c.changeRequested(cmd.Host, func(r *Certificate) { r.Order = &cmd.Order })
+	case PutDNSProvider:
+		return c.putDNSProvider(cmd)
+	case RemoveDNSProvider:
+		return c.removeDNSProvider(cmd)
+	case PutTicketKeys:
+		return c.putTicketKeys(cmd)
+	case PutCertifier:
+		return c.putCertifier(cmd)
+	case RemoveCertifier:
+		return c.removeCertifier()
 	case UseCertificate:
 		return c.useCertificate(cmd)
-	case PutDrain:
-		return c.putDrain(cmd.Drain)
-	case RemoveDrain:
-		return c.removeDrain(cmd.Name)
 	}
 	return c.applyUpcoming(cmd)
+}
+
+func (c *change) putCertificate(cmd PutCertificate) *api.Error {
+	r := cmd.Certificate
+	old, known := c.Certificate(r.ID)
+	switch {
+	case r.ID == "" || len(r.Hosts) == 0 || r.Chain == "" || len(r.Sealed) == 0:
+		return api.Errorf(api.CodeInvalid, "a certificate needs an ID, host names, a chain and a key")
+	case !known && len(c.CertificateIDs()) >= CertificatesMax:
+		return api.Errorf(api.CodeExhausted, "the rack has %d certificates, the limit; remove some: slipway certs remove ID",
+			CertificatesMax)
+	}
+	r.Version, r.Problem, r.Failures, r.Next = c.Index(), "", 0, time.Time{}
+	c.saveCertificate(r)
+	c.changeTable()
+	what := "certificate.added"
+	if known && old.Chain != "" {
+		what = "certificate.renewed"
+	}
+	c.event(what, "", r.ID, "valid until "+r.Until.UTC().Format(time.DateOnly)+", from "+
+		cmp.Or(r.Issuer, "an unknown authority"))
+	return nil
+}
+
+// changeRequested changes the record of a certificate that the rack requests itself.
+func (c *change) changeRequested(host string, change func(r *Certificate)) *api.Error {
+	r := Certificate{ID: host, Hosts: []string{host}, Automatic: true}
+	if old, ok := c.Certificate(host); ok {
+		r = *old
+	} else if len(c.CertificateIDs()) >= CertificatesMax {
+		return api.Errorf(api.CodeExhausted, "the rack has %d certificates, the limit", CertificatesMax)
+	}
+	change(&r)
+	c.saveCertificate(r)
+	return nil
+}
+
+func (c *change) failCertificate(cmd FailCertificate) *api.Error {
+	return c.changeRequested(cmd.Host, func(r *Certificate) {
+		if cmd.Problem != r.Problem {
+			c.event("certificate.failed", "", r.ID, cmd.Problem)
+		}
+		if r.Problem, r.Next = cutMessage(cmd.Problem), cmd.Next; cmd.Asked {
+			r.Failures++
+		}
+		if cmd.Ended {
+			r.Order = nil
+		}
+	})
+}
+
+func (c *change) renewCertificate(cmd RenewCertificate) *api.Error {
+	old, err := c.findCertificate(cmd.ID)
+	if err != nil {
+		return err
+	}
+	if !old.Automatic {
+		return api.Errorf(api.CodeConflict,
+			"the rack did not request certificate %s, so it cannot renew it; import the new one: slipway certs import", cmd.ID)
+	}
+	r := *old
+	r.Renew, r.Next = c.at, time.Time{}
+	c.saveCertificate(r)
+	c.changes.MarkRoutes("")
+	c.event("certificate.requested", "", r.ID, "")
+	return nil
+}
+
+func (c *change) removeCertificate(cmd RemoveCertificate) *api.Error {
+	r, err := c.findCertificate(cmd.ID)
+	if err != nil {
+		return err
+	}
+	c.eraseCertificate(r.ID)
+	c.changeTable()
+	c.event("certificate.removed", "", r.ID, "")
+	return nil
+}
+
+// findCertificate returns a certificate, or the error for the user that there is none.
+func (c *change) findCertificate(id string) (*Certificate, *api.Error) {
+	r, ok := c.Certificate(id)
+	if !ok {
+		return nil, api.NotFoundSee("certificate", id, c.CertificateIDs(), "slipway certs")
+	}
+	return r, nil
+}
+
+func (c *change) setChallenges(cmd SetChallenges) *api.Error {
+	if slices.Equal(c.Challenges(cmd.Host), cmd.Challenges) {
+		return nil
+	}
+	c.saveChallenges(cmd.Host, cmd.Challenges)
+	c.changeTable()
+	return nil
+}
+
+func (c *change) putTicketKeys(cmd PutTicketKeys) *api.Error {
+	r := cmd.Keys
+	r.Version, r.Changed = c.Index(), c.at
+	c.saveTicketKeys(r)
+	c.changeTable()
+	return nil
 }
 
 func (c *change) useCertificate(cmd UseCertificate) *api.Error {
 	s, err := c.service(cmd.Key)
 	if err == nil && cmd.ID != "" {
-		_, err = certify.Find(&c.Change, cmd.ID)
+		_, err = c.findCertificate(cmd.ID)
 	}
 	if err != nil {
 		return err
 	}
 	s.Certificate = cmd.ID
-	c.SaveService(s)
-	c.Event("service.certificate", s.Key.App, s.Key.String(), cmp.Or(cmd.ID, "the one that its manifest names"))
+	c.saveService(s)
+	c.event("service.certificate", s.Key.App, s.Key.String(), cmp.Or(cmd.ID, "the one that its manifest names"))
 	return nil
 }

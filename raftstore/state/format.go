@@ -6,11 +6,6 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/raftstore/managed"
-	"slipway/raftstore/passes"
-	"slipway/raftstore/state/access"
-	"slipway/raftstore/state/backups"
-	"slipway/raftstore/state/view"
 )
 
 // A rack has one format: the newest one that is needed to read its log and snapshots. It only increases, by
@@ -21,29 +16,36 @@ import (
 const (
 	// FormatOldest is the oldest format that this program reads. FormatNewest, the newest one, is in format_now.go.
 	FormatOldest = 1
-	// FormatFirst is the format of a rack that was never raised.
-	FormatFirst = view.FormatFirst
 	// formatPresent is the format of this version. New racks start with it.
 	formatPresent = 12
-	// FormatPlatforms is the first format in which the rack knows the platforms of images.
-	FormatPlatforms = 4
-	// FormatBalancers is the first format in which services have balancers.
-	FormatBalancers = 6
-	// FormatPools is the first format in which pools have machines, services can sleep, and the console has sessions.
-	FormatPools = 7
-	// FormatManaged is the first format in which AWS can hold resources of apps. FormatCopies is the first one in which
-	// apps can have an end, and AWS can hold the machines of pools. FormatNotes is the first one in which the events have
-	// the sessions of users, and say when the end of an app is near. FormatReports is the first one in which the log has a
-	// short form for what nodes report.
-	FormatManaged, FormatCopies, FormatNotes, FormatReports = 8, 9, 10, 11
-	// FormatVolumes is the first format in which volumes have an identity and generations.
-	FormatVolumes = view.FormatVolumes
+)
+
+// Each of these is the first format with what its comment says.
+const (
+	FormatFirst        = 2  // that of a rack that was never raised
+	FormatHosts        = 3  // each host name has one owner; before it, routers decide
+	FormatUndelete     = 3  // a deleted app can be restored; before it, nodes remove its volumes with its processes
+	FormatPlatforms    = 4  // the rack knows the platforms of images
+	FormatBackups      = 4  // the rack keeps backups of resources
+	FormatStores       = 5  // backups are also in a bucket, and a process can have its own variables
+	formatClocks       = 5  // a timer forgets a last run that is later than its next
+	FormatCertificates = 6  // the rack has certificates for the domains of apps
+	FormatBalancers    = 6  // services have balancers
+	FormatPools        = 7  // pools have machines, services can sleep, and the console has sessions
+	FormatManaged      = 8  // AWS can hold resources of apps
+	FormatCopies       = 9  // apps can have an end, and AWS can hold the machines of pools
+	FormatNotes        = 10 // events have the sessions of users, and say when the end of an app is near
+	FormatReports      = 11 // the log has a short form for what nodes report
+	FormatVolumes      = 12 // volumes have records; before it, processes tell where volumes are
+	FormatApart        = 12 // tokens follow apps, not names; events are kept for each app; a node's addresses are counted
+	formatLent         = 12 // a one-off, timer or hook can record where volumes are
+	formatProofs       = 12 // nodes have a ProofHash
 )
 
 // Later returns the commands that were added after the first format, by format.
 func Later() map[uint32][]Command {
 	later := map[uint32][]Command{
-		view.FormatHosts: {
+		FormatHosts: {
 			MoveHost{}, UndeleteApp{}, PurgeApp{}, ChangeRoutes{}, SetTimer{}, RunTimer{}, PurgeService{},
 		},
 		FormatBackups: {PutBackup{}, DropBackup{}, Autoscale{}},
@@ -51,13 +53,13 @@ func Later() map[uint32][]Command {
 		FormatCertificates: {
 			PutCertificate{}, FailCertificate{}, RenewCertificate{}, RemoveCertificate{}, SetChallenges{},
 			PutCertifier{}, RemoveCertifier{}, PutOrder{}, PutDNSProvider{}, RemoveDNSProvider{}, PutTicketKeys{},
-			PutDrain{}, RemoveDrain{},
+			PutLogDrain{}, RemoveLogDrain{},
 			PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
 		},
-		FormatPools:   {SetGrowth{}, MoveMachine{}, NoteProblem{}, UseCertificate{}, passes.OpenPass{}, passes.EndPass{}},
-		FormatManaged: {managed.SetAccount{}, managed.RemoveAccount{}, managed.MoveResource{}, managed.NoteResource{}},
+		FormatPools:   {SetGrowth{}, MoveMachine{}, NoteProblem{}, UseCertificate{}, OpenPass{}, EndPass{}},
+		FormatManaged: {SetAccount{}, RemoveAccount{}, MoveResource{}, NoteResource{}},
 		FormatCopies:  {ExpireApp{}},
-		FormatNotes:   {NoteEnd{}, NoteSession{}, managed.PutValues{}, managed.SetTargets{}, managed.NoteTargets{}},
+		FormatNotes:   {NoteEnd{}, NoteSession{}, PutValues{}, SetTargets{}, NoteTargets{}},
 		FormatVolumes: {
 			ReportDisk{}, RefuseTwin{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},
@@ -84,20 +86,20 @@ func (c *change) raiseFormat(cmd RaiseFormat) *api.Error {
 	if behind := c.ServersBehind(cmd.To); len(behind) > 0 {
 		return TooOld(behind, cmd.To)
 	}
-	c.Event("rack.format", "", c.Rack().Name,
+	c.event("rack.format", "", c.Rack().Name,
 		fmt.Sprintf("from format %d to %d: programs that read less cannot take part any more", c.Format(), cmd.To))
 	before := c.Format()
-	if c.SaveFormat(cmd.To); before < view.FormatHosts {
+	if c.saveFormat(cmd.To); before < FormatHosts {
 		c.assignHosts()
 	}
 	if before < FormatVolumes && cmd.To >= FormatVolumes {
 		for a := range c.Apps() {
 			c.adoptVolumes(a.Name)
-			backups.NoteLimits(&c.Change, a)
+			c.noteBackupLimits(a)
 		}
 	}
-	if before < view.FormatApart && cmd.To >= view.FormatApart {
-		access.BindTokens(&c.Change)
+	if before < FormatApart && cmd.To >= FormatApart {
+		c.bindTokens()
 	}
 	return nil
 }
@@ -117,4 +119,13 @@ func (c *change) readable(s *api.Server) *api.Error {
 	return api.Errorf(api.CodeConflict,
 		"server %s reads formats %s, the rack has format %d; install the version of slipway that the other servers have",
 		s.Called(), s.Formats, c.Format())
+}
+
+// Format returns the format of the rack.
+func (v *View) Format() uint32 { return v.format }
+
+// saveFormat stores the format of the rack.
+func (c *change) saveFormat(format uint32) {
+	c.format = format
+	c.changes.All = true
 }

@@ -1,29 +1,395 @@
 package state
 
 import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
 	"slipway/api"
-	"slipway/raftstore/managed"
+	"slipway/api/managed"
 )
 
-func (c *change) changeCloud(cmd managed.Command) *api.Error {
-	next := managed.Cloud{}
+// Cloud is the operator's account at AWS, with what it holds.
+type Cloud struct {
+	managed.Account
+	Secret    []byte            `json:",omitempty"` // the secret key, encrypted with the servers' keyring
+	Resources []ManagedResource `json:",omitempty"` // sorted by ID
+	Values    []CloudValues     `json:",omitempty"` // sorted by app
+	Targets   []TargetGroups    `json:",omitempty"` // sorted by pool
+}
+
+// ManagedResource is the record of a resource.
+type ManagedResource struct {
+	managed.Resource
+	// Born is when its app was created. A later app of the same name does not get its data.
+	Born time.Time
+	// Asked is when AWS was last asked to create, change or delete it; zero if it was not yet. Accepted means that AWS
+	// has agreed.
+	Asked    time.Time `json:",omitzero"`
+	Accepted bool      `json:",omitempty"`
+	// Sealed is its password, encrypted with the servers' keyring; empty for none.
+	Sealed []byte `json:",omitempty"`
+	// Address is its URL without the password; "" until it is ready for the first time, at ReadyAt.
+	Address string    `json:",omitempty"`
+	ReadyAt time.Time `json:",omitzero"`
+	// Adopted means that AWS had it before this record, which is missing in an old backup of the rack.
+	Adopted bool `json:",omitempty"`
+	// Spare means that it was made for a move, and no release in force has used it yet. The move may replace its data.
+	Spare bool `json:",omitempty" since:"10"`
+	// ProblemSince is when it got its problem; zero if it has none.
+	ProblemSince time.Time `json:",omitzero"`
+}
+
+// Holder says whom a resource belongs to, for the tags of AWS.
+func (r *ManagedResource) Holder() string {
+	return fmt.Sprintf("%s/%s/%d", r.App, r.Name, r.Born.Unix())
+}
+
+// ManagedLost is the state of a resource that somebody has deleted at AWS. Full is that of a database without free storage.
+const ManagedLost, ManagedFull = "gone", "storage-full"
+
+// Has reports whether a resource has a problem already. Only the ID of the request, at the end, may differ.
+func (r *ManagedResource) Has(problem string) bool { return sameProblem(r.Problem, problem) }
+
+// sameProblem reports whether two problems differ at most in the ID of the request, at the end.
+func sameProblem(a, b string) bool {
+	was, _, _ := strings.Cut(a, " (request ")
+	is, _, _ := strings.Cut(b, " (request ")
+	return was == is
+}
+
+// Usable reports whether processes can use a resource. A nil one is not usable.
+func (r *ManagedResource) Usable() bool {
+	return r != nil && r.Address != "" && r.Phase != managed.Deleting && r.State != ManagedLost
+}
+
+// Waits says in a sentence what a process waits for that needs a resource; "" for nothing.
+func (r *ManagedResource) Waits(name api.ResourceName) string {
+	switch {
+	case r == nil:
+		return fmt.Sprintf("%s: AWS is asked for it in a moment", name)
+	case r.Phase == managed.Deleting:
+		return fmt.Sprintf("%s: AWS deletes the old one first", name)
+	case r.Usable():
+		return ""
+	case r.Problem != "":
+		return fmt.Sprintf("%s: %s", name, r.Problem)
+	}
+	k, _ := managed.KindOf(r.Type, "")
+	return fmt.Sprintf("%s: AWS creates it, usually %s", name, k.Takes)
+}
+
+// at returns the place of a resource, and whether there is one.
+func (c *Cloud) at(id string) (int, bool) {
+	return slices.BinarySearchFunc(c.Resources, id, func(r ManagedResource, id string) int { return strings.Compare(r.ID, id) })
+}
+
+// Resource returns a resource by its ID.
+func (c *Cloud) Resource(id string) (*ManagedResource, bool) {
+	i, known := c.at(id)
+	if !known {
+		return nil, false
+	}
+	return &c.Resources[i], true
+}
+
+// Find returns the resource of an app; nil if there is none. One that is being deleted counts only if there is no
+// other.
+func (c *Cloud) Find(a *api.App, name api.ResourceName) (found *ManagedResource) {
+	for i := range c.Resources {
+		r := &c.Resources[i]
+		if r.App == a.Name && r.Name == name && r.Born.Equal(a.Created) && (found == nil || r.Phase != managed.Deleting) {
+			found = r
+		}
+	}
+	return found
+}
+
+// Holds is like Find, but does not return one that is being deleted.
+func (c *Cloud) Holds(a *api.App, name api.ResourceName) *ManagedResource {
+	if r := c.Find(a, name); r != nil && r.Phase != managed.Deleting {
+		return r
+	}
+	return nil
+}
+
+// Commands about resources at AWS.
+type (
+	// SetAccount sets where AWS holds resources. An empty Secret keeps the old one.
+	SetAccount struct {
+		Account managed.Account
+		Secret  []byte `json:",omitempty"`
+	}
+	// RemoveAccount makes the rack leave AWS alone. It is refused while something is held there.
+	RemoveAccount struct{}
+	// MoveResource moves a resource from one phase to another, or asks AWS again in the same phase. It is refused if the
+	// resource is not in From any more. AWS is called only after it was applied.
+	MoveResource struct {
+		ID       string
+		From, To managed.Phase
+		Asks     bool // AWS is called next
+		// New describes a resource that has no record yet.
+		New *ManagedResource `json:",omitempty"`
+		// Options are those that AWS has now, or all of a resource that is still created. Address and Snapshot are as in
+		// Resource.
+		Options  map[string]string `json:",omitempty"`
+		Address  string            `json:",omitempty"`
+		Snapshot string            `json:",omitempty"`
+	}
+	// NoteResource records what AWS says about a resource, or why it refuses a call.
+	NoteResource struct {
+		ID       string
+		State    string `json:",omitempty"`
+		Problem  string `json:",omitempty"`
+		Accepted bool   `json:",omitempty"`            // the last call
+		Used     bool   `json:",omitempty" since:"10"` // a release in force has it, so it is no Spare any more
+	}
+)
+
+// Type names of the commands in the log.
+func (SetAccount) Type() string    { return "set_aws" }
+func (RemoveAccount) Type() string { return "remove_aws" }
+func (MoveResource) Type() string  { return "move_resource" }
+func (NoteResource) Type() string  { return "note_resource" }
+
+// cloudEvent is what an applied command leaves in the history; without a type, nothing.
+type cloudEvent struct {
+	Type, Object, Message string
+	App                   api.AppName // whose processes may depend on it
+}
+
+// cloudCommand changes a copy of what AWS holds.
+type cloudCommand interface {
+	Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error)
+}
+
+// Apply implements Command.
+func (s SetAccount) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
+	if err := s.Account.Check(); err != nil {
+		return cloudEvent{}, err
+	}
+	if len(c.Resources) > 0 && (s.Account.Region != c.Region || s.Account.Endpoint != c.Endpoint) {
+		return cloudEvent{}, api.Errorf(api.CodeConflict,
+			"AWS holds resources in %s, so the region and the endpoint stay as they are; see: slipway aws", c.Region)
+	}
+	if len(c.Resources) > 0 && s.Account.Number != c.Number {
+		return cloudEvent{}, api.Errorf(api.CodeConflict,
+			"these keys are for account %s, but the resources are in account %s; use keys of that one", s.Account.Number, c.Number)
+	}
+	if len(s.Secret) > 0 || s.Account.AccessKey != c.AccessKey || s.Account.Endpoint != c.Endpoint {
+		c.Secret = s.Secret // a secret is only for the key and the address that it was set for
+	}
+	if (s.Account.AccessKey == "") != (len(c.Secret) == 0) {
+		return cloudEvent{}, api.Errorf(api.CodeInvalid, "an access key needs its secret key, and a secret key its access key")
+	}
+	c.Account = s.Account
+	c.Changed = at
+	return cloudEvent{Type: "aws.set", Object: c.Region, Message: "AWS may hold resources of apps"}, nil
+}
+
+// Apply implements Command.
+func (RemoveAccount) Apply(c *Cloud, _ time.Time) (cloudEvent, *api.Error) {
+	if len(c.Resources) > 0 {
+		r := c.Resources[0]
+		return cloudEvent{}, api.Errorf(api.CodeConflict,
+			"AWS still holds %s of app %s; delete it first: slipway resources delete %s -a %s", r.Name, r.App, r.ID, r.App)
+	}
+	if len(c.Targets) > 0 {
+		pool := c.Targets[0].Pool
+		return cloudEvent{}, api.Errorf(api.CodeConflict, "the nodes of pool %s are targets of load balancers at AWS; end that first: "+
+			"slipway pools set %s --target-groups none", pool, pool)
+	}
+	region := c.Region
+	*c = Cloud{}
+	return cloudEvent{Type: "aws.removed", Object: region, Message: "the rack leaves AWS alone"}, nil
+}
+
+// managedCanMove lists to which phases a resource can go. "" is the phase of an unknown one.
+var managedCanMove = map[managed.Phase][]managed.Phase{
+	"":               {managed.Creating},
+	managed.Creating: {managed.Creating, managed.Ready, managed.Deleting, managed.Gone}, // gone if AWS was never asked
+	managed.Ready:    {managed.Changing, managed.Deleting},
+	managed.Changing: {managed.Changing, managed.Ready, managed.Deleting},
+	managed.Deleting: {managed.Deleting, managed.Gone},
+}
+
+// Apply implements Command.
+func (m MoveResource) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
+	if c.Region == "" {
+		return cloudEvent{}, api.Errorf(api.CodeConflict, "the rack has no account at AWS")
+	}
+	i, known := c.at(m.ID)
+	one := ManagedResource{}
+	switch {
+	case known:
+		one = c.Resources[i]
+	case m.New != nil && m.New.Spare && c.Holds(&api.App{Name: m.New.App, Created: m.New.Born}, m.New.Name) != nil:
+		return cloudEvent{}, api.Errorf(api.CodeConflict, "AWS has a resource %s of app %s already", m.New.Name, m.New.App)
+	case m.New != nil:
+		one = *m.New
+		one.ID, one.Phase = m.ID, ""
+	}
+	if one.Phase != m.From || one.Name == "" || m.To == managed.Gone && !one.forgettable() ||
+		!slices.Contains(managedCanMove[m.From], m.To) {
+		return cloudEvent{}, api.Errorf(api.CodeConflict, "resource %s cannot go from %q to %q, it is %q", m.ID, m.From, m.To,
+			one.Phase)
+	}
+	if m.From != m.To {
+		one.Since, one.Problem, one.ProblemSince, one.Asked = at, "", time.Time{}, time.Time{}
+	}
+	if one.Phase = m.To; m.Asks {
+		one.Asked, one.Accepted = at, false
+	}
+	if len(m.Options) > 0 {
+		if one.Options = maps.Clone(one.Options); m.To == managed.Creating {
+			one.Options = nil
+		}
+		if one.Options == nil {
+			one.Options = map[string]string{}
+		}
+		maps.Copy(one.Options, m.Options)
+	}
+	if m.Address != "" {
+		one.Address = m.Address
+	}
+	if m.Snapshot != "" {
+		one.Snapshot = m.Snapshot
+	}
+	if m.To == managed.Ready && one.ReadyAt.IsZero() {
+		one.ReadyAt = at
+	}
+	c.put(i, known, one)
+	e := cloudEvent{App: one.App}
+	if m.From != m.To {
+		e.Type, e.Object, e.Message = "resource."+string(m.To), string(one.Name), one.Type+" "+one.ID+" at AWS"
+		if m.Snapshot != "" {
+			e.Message += ", which leaves the snapshot " + m.Snapshot
+		}
+	}
+	return e, nil
+}
+
+// forgettable reports whether a record may be dropped: its resource was deleted, or AWS was never asked for it.
+func (r *ManagedResource) forgettable() bool { return r.Phase == managed.Deleting || r.Asked.IsZero() }
+
+// put stores a record at its place, or removes it if it is gone. Others may still read the old list.
+func (c *Cloud) put(i int, known bool, one ManagedResource) {
+	c.Resources = slices.Clone(c.Resources)
+	switch {
+	case known && one.Phase == managed.Gone:
+		c.Resources = slices.Delete(c.Resources, i, i+1)
+	case known:
+		c.Resources[i] = one
+	default:
+		c.Resources = slices.Insert(c.Resources, i, one)
+	}
+}
+
+// Apply implements Command.
+func (n NoteResource) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
+	i, known := c.at(n.ID)
+	if !known {
+		return cloudEvent{}, api.NotFound("resource at AWS", n.ID, nil)
+	}
+	one := c.Resources[i]
+	e := cloudEvent{App: one.App}
+	if n.Problem != "" && !one.Has(n.Problem) {
+		e.Type, e.Object, e.Message = "resource.problem", string(one.Name), n.Problem
+	}
+	if one.Accepted = one.Accepted || n.Accepted; n.Problem == "" {
+		one.ProblemSince = time.Time{}
+	} else if one.Problem == "" {
+		one.ProblemSince = at
+	}
+	one.Problem, one.Spare = n.Problem, one.Spare && !n.Used
+	if n.State != "" {
+		one.State = n.State
+	}
+	c.put(i, true, one)
+	return e, nil
+}
+
+// Refused reports whether the last attempt to change a resource has failed. Problem then names the options and the
+// reason, since ProblemSince. The resource works as before.
+func (r *ManagedResource) Refused() bool {
+	return r.Phase == managed.Changing && !r.Accepted && r.Problem != ""
+}
+
+// Differs reports whether the problem of a resource is only that its options are not those of the manifest. Problems
+// that are answers or states of AWS begin with its name.
+func (r *ManagedResource) Differs() bool {
+	return r.Phase == managed.Ready && r.Problem != "" && !strings.HasPrefix(r.Problem, "AWS ") && r.State != ManagedLost &&
+		r.State != ManagedFull
+}
+
+// Unmet compares the options that a release names with those that AWS has accepted. The release has been in force
+// since active; a refusal from before that was about other wishes.
+func (r *ManagedResource) Unmet(wishes map[string]string, active time.Time) (all []api.UnmetOptions) {
+	kind, _ := managed.KindOf(r.Type, "")
+	changes, stuck := kind.Changes(wishes, r.Options)
+	add := func(status api.UnmetStatus, text string) {
+		all = append(all, api.UnmetOptions{Resource: r.Name, Status: status, Text: text})
+	}
+	if len(stuck) > 0 {
+		add(api.UnmetImpossible, strings.Join(stuck, "; "))
+	}
+	open := fmt.Sprintf("AWS has not accepted %s yet", managed.Describe(changes))
+	switch {
+	case len(changes) == 0:
+	case r.Refused() && !r.Since.Before(active):
+		add(api.UnmetRefused, r.Problem)
+	case r.Phase == managed.Creating || r.Phase == managed.Changing && r.Accepted:
+		add(api.UnmetWaiting, open+", because it is still "+string(r.Phase)+" the resource")
+	case r.Phase == managed.Ready && r.Problem != "":
+		add(api.UnmetAsked, open+": "+r.Problem)
+	default:
+		add(api.UnmetAsked, open)
+	}
+	return all
+}
+
+// theCloud is the key of the only record in its table.
+const theCloud = "aws"
+
+// Cloud returns the operator's account at AWS, with what it holds for apps. Without one, the rack leaves AWS alone.
+func (v *View) Cloud() (*Cloud, bool) { return v.clouds.Get(theCloud) }
+
+// Managed returns the resource that AWS holds for an app as a release asks, nil if there is none yet. asked is false if
+// the release does not ask for it.
+func (v *View) Managed(a *api.App, release api.ReleaseID, name api.ResourceName) (r *ManagedResource, asked bool) {
+	c, any := v.Cloud()
+	of, known := v.Release(release)
+	if !any || !known || of.Managed[name] == nil {
+		return nil, false
+	}
+	return c.Find(a, name), true
+}
+
+func (c *change) saveCloud(r Cloud) { put(c, &c.clouds, theCloud, &r) }
+
+func (c *change) eraseCloud() { drop(c, &c.clouds, theCloud) }
+
+func (c *change) changeCloud(cmd cloudCommand) *api.Error {
+	next := Cloud{}
 	if old, ok := c.Cloud(); ok {
 		next = *old
 	}
-	e, err := cmd.Apply(&next, c.At)
+	e, err := cmd.Apply(&next, c.at)
 	switch {
 	case err != nil:
 		return err
 	case next.Region != "":
-		c.SaveCloud(next)
+		c.saveCloud(next)
 	default:
-		c.EraseCloud()
+		c.eraseCloud()
 	}
 	if e.App != "" {
-		c.Changes.MarkApp(e.App)
+		c.changes.MarkApp(e.App)
 	}
 	if e.Type != "" {
-		c.Event(e.Type, e.App, e.Object, e.Message)
+		c.event(e.Type, e.App, e.Object, e.Message)
 	}
 	return nil
 }

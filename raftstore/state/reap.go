@@ -4,37 +4,50 @@ import (
 	"slices"
 
 	"slipway/api"
-	"slipway/raftstore/state/backups"
 )
+
+// Reap removes records that are not needed any more.
+type Reap struct {
+	Processes   []api.ProcessID
+	Deployments []api.DeploymentID
+	Releases    []api.ReleaseID
+	Builds      []api.BuildID
+	Requests    []api.RequestID
+	Apps        []api.AppName // deleted ones whose processes have ended
+	Services    []api.ServiceKey
+}
+
+// Type is the name of the command in the log.
+func (Reap) Type() string { return "reap" }
 
 // reap removes records. Those that are still in use stay.
 func (c *change) reap(cmd Reap) *api.Error {
 	for _, id := range cmd.Processes {
 		if p, ok := c.Process(id); ok && !p.Live() {
-			c.EraseProcess(p)
+			c.eraseProcess(p)
 		}
 	}
 	for _, id := range cmd.Deployments {
 		if d, ok := c.Deployment(id); ok && d.Status.Ended() {
-			c.EraseDeployment(d)
+			c.eraseDeployment(d)
 		}
 	}
 	for _, id := range cmd.Releases {
 		if r, ok := c.Release(id); ok && !c.releaseInUse(r) {
-			c.EraseRelease(r)
+			c.eraseRelease(r)
 		}
 	}
 	for _, id := range cmd.Builds {
 		if b, ok := c.Build(id); ok && b.Status.Ended() && !c.buildInUse(b) {
-			c.EraseBuild(b)
+			c.eraseBuild(b)
 		}
 	}
 	for _, id := range cmd.Requests {
-		c.EraseOutcome(id)
+		c.eraseOutcome(id)
 	}
 	for _, k := range cmd.Services {
 		if s, ok := c.Service(k); ok && len(s.Want) == 0 {
-			c.EraseService(k)
+			c.eraseService(k)
 		}
 	}
 	for _, name := range cmd.Apps {
@@ -87,27 +100,27 @@ func (c *change) removeApp(name api.AppName) {
 	c.markSucceeded(name)
 	c.keepDeletedApp(a, c.takeVolumes(name))
 	for _, p := range slices.Collect(c.ProcessesOfApp(name)) {
-		c.EraseProcess(p)
+		c.eraseProcess(p)
 	}
 	for _, s := range slices.Collect(c.Services(name)) {
-		c.EraseService(s.Key)
+		c.eraseService(s.Key)
 	}
 	for _, d := range slices.Collect(c.Deployments(name)) {
-		c.EraseDeployment(d)
+		c.eraseDeployment(d)
 	}
 	for _, r := range slices.Collect(c.Releases(name)) {
-		c.EraseRelease(r)
+		c.eraseRelease(r)
 	}
 	for _, b := range slices.Collect(c.Builds(name)) {
-		c.EraseBuild(b)
+		c.eraseBuild(b)
 	}
 	for _, b := range c.Backups(name, "") {
 		if b.Status.Kept() { // its files go when the app can no longer be restored
-			c.EraseBackup(b)
+			c.eraseBackup(b)
 			continue
 		}
-		backups.Forget(&c.Change, b)
+		c.forgetBackup(b)
 	}
-	c.EraseApp(name)
-	c.Event("app.removed", name, string(name), "")
+	c.eraseApp(name)
+	c.event("app.removed", name, string(name), "")
 }

@@ -13,8 +13,6 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"slipway/api"
-	"slipway/raftstore/managed"
-	"slipway/raftstore/passes"
 )
 
 // commands are what a transcript can apply, by their names in the log.
@@ -30,11 +28,11 @@ var commands = func() map[string]reflect.Type {
 		PutBackupStore{}, RemoveBackupStore{}, StoreBackup{}, DropLeftovers{},
 		PutCertificate{}, FailCertificate{}, RenewCertificate{}, RemoveCertificate{}, SetChallenges{}, PutCertifier{}, RemoveCertifier{},
 		PutOrder{}, PutDNSProvider{}, RemoveDNSProvider{}, PutTicketKeys{}, UseCertificate{},
-		PutDrain{}, RemoveDrain{},
+		PutLogDrain{}, RemoveLogDrain{},
 		PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
 		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{},
-		passes.OpenPass{}, passes.EndPass{},
-		managed.SetAccount{}, managed.RemoveAccount{}, managed.MoveResource{}, managed.NoteResource{}, managed.PutValues{},
+		OpenPass{}, EndPass{},
+		SetAccount{}, RemoveAccount{}, MoveResource{}, NoteResource{}, PutValues{},
 	} {
 		out[c.Type()] = reflect.TypeOf(c)
 	}

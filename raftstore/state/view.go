@@ -1,44 +1,117 @@
 package state
 
 import (
+	"encoding/binary"
+	"net/netip"
+	"strings"
+	"time"
+
 	"slipway/api"
-	"slipway/raftstore/state/view"
+	"slipway/raftstore/state/processes"
+	"slipway/raftstore/state/table"
 )
 
-// What package view says about the state.
-type (
-	View         = view.View
-	Assigned     = view.Assigned
-	Changes      = view.Changes
-	Rack         = view.Rack
-	Token        = view.Token
-	Authority    = view.Authority
-	Holding      = view.Holding
-	Registry     = view.Registry
-	Host         = view.Host
-	HostConflict = view.HostConflict
-	DeletedApp   = view.DeletedApp
-	Stamp        = view.Stamp
-	Spans        = view.Spans
-)
+// View is one immutable state of the rack. Reading it never blocks and costs no copy; what its
+// methods return is shared and must not be modified. Every iteration is in key order.
+type View struct {
+	index         uint64
+	tx            uint64 // of the change that made it
+	routesVersion uint64
+	format        uint32
+	lastEvent     uint64 // number of the last event that was kept
+	rack          Rack
+	// written has the sets of processesOf that this change owns. The reports in one entry of the log name the same
+	// services again and again, and the table takes several times as long to search.
+	written map[api.ServiceKey]*processSet
 
-// Never is the due time of a timer that will not run again.
-var Never = view.Never
+	apps         table.Table[*api.App]
+	builds       table.Table[*api.Build]
+	releases     table.Table[*release]
+	deployments  table.Table[*api.Deployment]
+	services     table.Table[*api.Service]
+	processes    *processSet
+	nodes        table.Table[*api.Node]
+	pools        table.Table[*api.Pool]
+	fleets       table.Table[*Fleet]
+	clouds       table.Table[*Cloud] // one or none
+	routes       table.Table[*appRoutes]
+	hosts        table.Table[*Host] // by hostKey
+	deletedApps  table.Table[*DeletedApp]
+	tokens       table.Table[*Token]
+	passes       table.Table[*Pass]
+	removed      table.Table[*Removal]
+	servers      table.Table[*api.Server]
+	authorities  table.Table[*Authority]
+	holdings     table.Table[*Holding]
+	registries   table.Table[*Registry]
+	certificates table.Table[*Certificate]
+	challenges   table.Table[*challenges] // by host
+	certifier    table.Table[*Certifier]  // one or none
+	dnsProviders table.Table[*DNSProvider]
+	ticketKeys   table.Table[*TicketKeys] // one or none
+	drains       table.Table[*LogDrain]
+	requests     table.Table[*Outcome]
+	timers       table.Table[*Timer]
+	backups      table.Table[*api.Backup]       // by app/resource/id
+	backupStore  table.Table[*BackupStore]      // one or none
+	leftovers    table.Table[*Leftover]         // keyed as backups
+	volumes      table.Table[*api.VolumeRecord] // by app/service/id
+	audit        table.Table[*api.Event]        // of users; keyed by number, as history
+	history      table.Table[*api.Event]
 
-// Everything returns the changes for a first pass.
-func Everything() Changes { return view.Everything() }
+	// Indexes are derived, so snapshots do not contain them. String values are primary keys. Where a record is stored
+	// together with its index, the index has the record itself: a look-up for each would take ten times as long.
+	buildsOf      table.Table[*api.Build]      // app NUL inverted time, id
+	buildsOpen    table.Table[string]          // id
+	releasesOf    table.Table[*api.Release]    // app NUL inverted number
+	deploymentsOf table.Table[*api.Deployment] // app NUL inverted time, id
+	deploysOpen   table.Table[string]          // id
+	processesOf   table.Table[*processSet]     // by app/service
+	pending       *processSet                  // live ones without a node
+	tallies       table.Table[*tally]          // app/service NUL release
+	waiting       table.Table[string]          // services with a reason in Waiting
+	agents        table.Table[string]          // services with a copy on each node
+	nodeByID      table.Hashed[*api.Node]      // faster than nodes
+	used          table.Hashed[*usage]         // by node, only nodes with live processes
+	tokenByHash   table.Table[string]          // hash
+	subnets       table.Table[string]          // by subnet
+	timersDue     table.Table[string]          // not suspended, by due time
+	backupsOpen   table.Table[string]          // being made or tried again
+	restoresOpen  table.Table[string]          // volumes
+	auditIndex    eventIndex
+	historyIndex  eventIndex
+	// subnetsFrom is where the search for a free subnet starts: all before it are taken.
+	subnetsFrom netip.Prefix
+}
 
-// Endpoint is the address that a process adds to the name of its service; "" if it does not serve.
-func Endpoint(p *api.Process) string { return view.Endpoint(p) }
+// Assigned is what the node of a process has to do with it. It is replaced when that changes.
+type Assigned = processes.Assigned
 
-// HostsOf lists the names that services ask for, in addition to the addresses of their app.
-func HostsOf(services []api.ServiceSpec) []string { return view.HostsOf(services) }
+// newView returns the view of an empty state.
+func newView() *View {
+	return &View{format: FormatFirst, processes: &processSet{}, pending: &processSet{}}
+}
 
-// VolumeDir is the directory of an app's volumes on a node.
-func VolumeDir(a *api.App) string { return view.VolumeDir(a) }
+// Index is the index of the last entry that the view contains.
+func (v *View) Index() uint64 { return v.index }
 
-// KeptVolumes lists the directories of the volumes that outlive a copy of a service.
-func KeptVolumes(spec *api.ServiceSpec, slot int) []string { return view.KeptVolumes(spec, slot) }
+// newestFirst is a key that sorts later times before earlier ones, and equal times by ID.
+func newestFirst(app api.AppName, at time.Time, id string) string {
+	var b strings.Builder
+	b.WriteString(string(app))
+	b.WriteByte(0)
+	var n [8]byte
+	binary.BigEndian.PutUint64(n[:], ^uint64(at.UnixNano()))
+	b.Write(n[:])
+	b.WriteString(id)
+	return b.String()
+}
 
-// Directories returns where the data of volumes are, with all their generations.
-func Directories(records []*api.VolumeRecord) []view.Directory { return view.Directories(records) }
+// Stamp stands for the processes of a service. If two views have equal stamps for it, they have the same processes.
+type Stamp struct{ set *processSet }
+
+// StampOf returns the stamp of a service, without reading its processes.
+func (v *View) StampOf(k api.ServiceKey) Stamp {
+	set, _ := v.processesOf.Get(k.String())
+	return Stamp{set}
+}

@@ -1,19 +1,201 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
 
 	"slipway/api"
-	"slipway/raftstore/state/view"
+	"slipway/raftstore/state/table"
 )
+
+func volumeKey(r *api.VolumeRecord) string { return r.Key().String() + "/" + string(r.ID) }
+
+// Volumes returns the records of the volumes of an app, by service and slot. Of those for the same slot, the oldest
+// comes first: new copies go to its node. Before FormatVolumes, they are derived from the processes.
+func (v *View) Volumes(app api.AppName) []*api.VolumeRecord {
+	if v.format < FormatVolumes {
+		return v.DerivedVolumes(app)
+	}
+	return slices.SortedStableFunc(v.volumes.Values(string(app)+"/"), volumeOrder)
+}
+
+// VolumesOf is Volumes for one service.
+func (v *View) VolumesOf(k api.ServiceKey) []*api.VolumeRecord {
+	if v.format < FormatVolumes {
+		return slices.DeleteFunc(v.DerivedVolumes(k.App), func(r *api.VolumeRecord) bool { return r.Service != k.Service })
+	}
+	return v.RecordedVolumes(k)
+}
+
+func volumeOrder(a, b *api.VolumeRecord) int {
+	return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Slot, b.Slot),
+		a.Current.Created.Compare(b.Current.Created))
+}
+
+// Volume returns a record by its ID.
+func (v *View) Volume(app api.AppName, id api.VolumeID) (*api.VolumeRecord, bool) {
+	for _, r := range v.Volumes(app) {
+		if r.ID == id {
+			return r, true
+		}
+	}
+	return nil, false
+}
+
+// VolumesOn returns the records whose generation in use is on a node.
+func (v *View) VolumesOn(node api.NodeID) (on []*api.VolumeRecord) {
+	for a := range v.Apps() {
+		for _, r := range v.Volumes(a.Name) {
+			if r.Current.Node == node {
+				on = append(on, r)
+			}
+		}
+	}
+	return on
+}
+
+// RecordedVolumes is VolumesOf without what is derived from processes.
+func (v *View) RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord {
+	return slices.SortedStableFunc(v.volumes.Values(k.String()+"/"), volumeOrder)
+}
+
+// Restores iterates over the records with a restore in progress.
+func (v *View) Restores() iter.Seq[*api.VolumeRecord] {
+	return table.Joined(v.restoresOpen, "", v.volumes)
+}
+
+// saveVolume stores a record.
+func (c *change) saveVolume(r api.VolumeRecord) {
+	key := volumeKey(&r)
+	put(c, &c.volumes, key, &r)
+	set(c, &c.restoresOpen, r.Restoring(), key, key)
+	c.changes.MarkService(r.Key())
+}
+
+// eraseVolume removes a record.
+func (c *change) eraseVolume(r *api.VolumeRecord) {
+	drop(c, &c.volumes, volumeKey(r))
+	drop(c, &c.restoresOpen, volumeKey(r))
+	c.changes.MarkService(r.Key())
+}
+
+// volumeSlot returns the slot of the record that has the volumes of a process.
+func volumeSlot(spec *api.ServiceSpec, slot int) int {
+	if spec.Stateful() {
+		return max(1, slot)
+	}
+	return 1
+}
+
+// GenerationOf returns the generation of volumes that a process uses, and its record. If there is none on the node of
+// the process yet, it is another one with the same directory. The record is nil if there is no such generation either.
+func (v *View) GenerationOf(p *api.Process, spec *api.ServiceSpec) (record *api.VolumeRecord, found api.Generation) {
+	for r := range v.volumes.Values(p.Key().String() + "/") {
+		if r.Slot != volumeSlot(spec, p.Slot) {
+			continue
+		}
+		for _, g := range append(r.All(), r.Current) { // All leaves out one without a node
+			switch {
+			case g.Number != max(1, p.Generation):
+			case g.Node == p.Node:
+				return r, g
+			case record == nil || g.Node == "":
+				record, found = r, g
+			}
+		}
+	}
+	return record, found
+}
+
+// NewVolume returns the record of the volumes that a process is the first to use.
+func (v *View) NewVolume(p *api.Process, spec *api.ServiceSpec) api.VolumeRecord {
+	r := api.VolumeRecord{
+		ID: api.VolumeID("V" + strings.ToUpper(strings.TrimPrefix(string(p.ID), "p"))), App: p.App, Service: p.Service,
+		Slot: volumeSlot(spec, p.Slot), Resource: spec.Resource, PerNode: spec.Agent, Generations: 1,
+		Current: api.Generation{Number: 1, Node: p.Node, NodeName: v.NodeName(p.Node), Created: p.Created},
+	}
+	if a, ok := v.App(p.App); ok {
+		r.Current.Directory = VolumeDir(a)
+	}
+	return r
+}
+
+// NodeName returns the name of a node, also of one that was removed; its ID if the name is not known.
+func (v *View) NodeName(id api.NodeID) string {
+	if n, ok := v.Node(id); ok {
+		return cmp.Or(n.Name, string(id))
+	}
+	if gone, ok := v.Removal(id); ok {
+		return cmp.Or(gone.Name, string(id))
+	}
+	return string(id)
+}
+
+// DerivedVolumes returns a record for each of the VolumeProcesses of an app, in their order. All volumes that a copy
+// has started on count as used: the processes that would show whether a database was ever ready may be gone.
+func (v *View) DerivedVolumes(app api.AppName) (all []*api.VolumeRecord) {
+	for _, keeper := range v.VolumeProcesses(app) {
+		spec, _ := v.Spec(keeper.Release, keeper.Service)
+		r := v.NewVolume(keeper, spec)
+		for p := range v.ProcessesOf(keeper.Key()) {
+			then, ok := v.Spec(p.Release, p.Service)
+			if ok && p.Kind == api.KindService && p.Node == keeper.Node && !p.Observed.Started.IsZero() &&
+				volumeSlot(then, p.Slot) == r.Slot {
+				r.Current.Used = withVolumes(r.Current.Used, then, r.Slot)
+			}
+		}
+		all = append(all, &r)
+	}
+	return all
+}
+
+// withVolumes returns a sorted list of volumes with those that a copy has. It does not change the list.
+func withVolumes(list []string, spec *api.ServiceSpec, slot int) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(list, KeptVolumes(spec, slot)))))
+}
+
+// Directory is a directory that a node must remove, relative to that of all its volumes.
+type Directory struct {
+	Node api.NodeID
+	Path string
+}
+
+// Directories returns where the data of records are, with all their generations.
+func Directories(records []*api.VolumeRecord) (all []Directory) {
+	for _, r := range records {
+		for _, g := range r.All() {
+			all = append(all, Directory{g.Node, g.Directory + "/" + string(r.Service)})
+		}
+	}
+	return all
+}
+
+// OwnDirectories returns what belongs to one generation alone. The first generations of copies with their own volumes
+// are in the same directory.
+func (v *View) OwnDirectories(r *api.VolumeRecord, g api.Generation) (own []Directory) {
+	whole := g.Directory + "/" + string(r.Service)
+	for _, name := range g.Used {
+		if g.Number == 1 && strings.Contains(name, "@") {
+			own = append(own, Directory{g.Node, whole + "/" + name})
+		}
+	}
+	shared := slices.ContainsFunc(v.VolumesOf(r.Key()), func(other *api.VolumeRecord) bool {
+		return other.ID != r.ID && slices.Contains(Directories([]*api.VolumeRecord{other}), Directory{g.Node, whole})
+	})
+	if len(own) > 0 || shared {
+		return own
+	}
+	return []Directory{{g.Node, whole}}
+}
 
 // adoptVolumes gives the volumes of an app their records, where they are.
 func (c *change) adoptVolumes(app api.AppName) {
 	for _, r := range c.DerivedVolumes(app) {
-		c.SaveVolume(*r)
+		c.saveVolume(*r)
 	}
 }
 
@@ -46,7 +228,7 @@ func (c *change) placeOnVolumes(p *api.Process) (reason string) {
 	free := int32(0)
 	for _, r := range c.VolumesOf(p.Key()) {
 		switch {
-		case r.Slot != view.VolumeSlot(spec, p.Slot):
+		case r.Slot != volumeSlot(spec, p.Slot):
 		case r.Current.Node == p.Node:
 			p.Generation = r.Current.Number
 			return ""
@@ -80,18 +262,18 @@ func (c *change) noteVolumes(before *api.ProcessStatus, p *api.Process) {
 	case !ok, missing && (len(g.Used) == 0 || !g.Missing.IsZero()):
 		return
 	case missing:
-		g.Missing = c.At
-		c.Event("volume.missing", r.App, r.Name(), "its data are not on node "+g.NodeName+", so it does not start")
+		g.Missing = c.at
+		c.event("volume.missing", r.App, r.Name(), "its data are not on node "+g.NodeName+", so it does not start")
 	default:
 		if !g.Missing.IsZero() {
-			c.Event("volume.found", r.App, r.Name(), "on node "+g.NodeName)
+			c.event("volume.found", r.App, r.Name(), "on node "+g.NodeName)
 		}
 		g.Missing, r.PerNode = time.Time{}, spec.Agent
 		if healthy || spec.Resource == "" {
-			g.Used = view.WithVolumes(g.Used, spec, r.Slot)
+			g.Used = withVolumes(g.Used, spec, r.Slot)
 		}
 	}
-	c.SaveVolume(r)
+	c.saveVolume(r)
 }
 
 // recordFor returns a copy of the record whose generation in use is that of a process, or a new record. It returns
@@ -117,7 +299,7 @@ func (c *change) recordFor(p *api.Process, spec *api.ServiceSpec) (api.VolumeRec
 // replaced reports whether the slot of a process has a newer generation than the process.
 func (c *change) replaced(p *api.Process, spec *api.ServiceSpec) bool {
 	return slices.ContainsFunc(c.VolumesOf(p.Key()), func(r *api.VolumeRecord) bool {
-		return r.Slot == view.VolumeSlot(spec, p.Slot) && r.Current.Number > max(1, p.Generation)
+		return r.Slot == volumeSlot(spec, p.Slot) && r.Current.Number > max(1, p.Generation)
 	})
 }
 
@@ -129,10 +311,10 @@ func (c *change) leaveVolumes(n *api.Node) {
 	}
 	for _, r := range c.VolumesOn(n.ID) {
 		if r.PerNode {
-			c.EraseVolume(r)
+			c.eraseVolume(r)
 			continue
 		}
-		c.Changes.MarkService(r.Key())
-		c.Event("volume.lost", r.App, r.Name(), fmt.Sprintf("its data were on node %s, which was removed", n.Name))
+		c.changes.MarkService(r.Key())
+		c.event("volume.lost", r.App, r.Name(), fmt.Sprintf("its data were on node %s, which was removed", n.Name))
 	}
 }

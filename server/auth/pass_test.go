@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/raftstore/passes"
 	"slipway/raftstore/state"
 )
 
@@ -27,7 +26,7 @@ func TestAPassHasTheRightsOfItsToken(t *testing.T) {
 		if secret == "short" {
 			life = time.Minute
 		}
-		apply(passes.OpenPass{Pass: passes.Pass{ID: hex.EncodeToString(Hash(secret)), Token: "t", Link: link,
+		apply(state.OpenPass{Pass: state.Pass{ID: hex.EncodeToString(Hash(secret)), Token: "t", Link: link,
 			Expires: now.Add(life)}})
 	}
 	now = now.Add(time.Minute)

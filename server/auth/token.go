@@ -15,7 +15,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/machine"
-	"slipway/raftstore/passes"
 	"slipway/raftstore/state"
 )
 
@@ -149,7 +148,7 @@ func (g *Guard) Identify(secret string) (Identity, error) {
 }
 
 // browser returns the owner of the token that a pass or a link is for.
-func (g *Guard) browser(v *state.View, p *passes.Pass) (Identity, error) {
+func (g *Guard) browser(v *state.View, p *state.Pass) (Identity, error) {
 	t, ok := v.Token(p.Token)
 	if !ok {
 		return Identity{}, api.Errorf(api.CodeDenied, "the token of this browser was deleted")

@@ -13,7 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
 
@@ -58,7 +58,7 @@ func (b *buckets) owner() *string {
 }
 
 // Create implements service. AWS encrypts what is in buckets by itself.
-func (b *buckets) Create(ctx context.Context, r *records.Resource, _ string) error {
+func (b *buckets) Create(ctx context.Context, r *state.ManagedResource, _ string) error {
 	in := &s3.CreateBucketInput{Bucket: &r.ID, CreateBucketConfiguration: &types.CreateBucketConfiguration{}}
 	if b.Region != "us-east-1" { // which has no name here
 		in.CreateBucketConfiguration.LocationConstraint = types.BucketLocationConstraint(b.Region)
@@ -129,7 +129,7 @@ func (b *buckets) isOurs(ctx context.Context, id string) error {
 }
 
 // Change implements service.
-func (b *buckets) Change(ctx context.Context, r *records.Resource) error {
+func (b *buckets) Change(ctx context.Context, r *state.ManagedResource) error {
 	status := types.BucketVersioningStatusSuspended
 	if r.Options["versioning"] == "true" {
 		status = types.BucketVersioningStatusEnabled
@@ -140,7 +140,7 @@ func (b *buckets) Change(ctx context.Context, r *records.Resource) error {
 }
 
 // Delete implements service. AWS refuses to delete a bucket with objects, and the rack leaves them.
-func (b *buckets) Delete(ctx context.Context, r *records.Resource) error {
+func (b *buckets) Delete(ctx context.Context, r *state.ManagedResource) error {
 	_, err := b.api.DeleteBucket(ctx, &s3.DeleteBucketInput{Bucket: &r.ID, ExpectedBucketOwner: b.owner()})
 	if refused, ok := errors.AsType[smithy.APIError](err); ok && refused.ErrorCode() == "NoSuchBucket" {
 		return nil

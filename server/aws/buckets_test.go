@@ -9,7 +9,7 @@ import (
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 )
 
 // TestBucketsAreProtected: a new bucket is closed to the public and ends incomplete uploads. With keys that may not set
@@ -22,7 +22,7 @@ func TestBucketsAreProtected(t *testing.T) {
 		virtual.Test(t, func(t *testing.T) {
 			r := newRack(t, 1)
 			r.honest = true
-			r.apply(records.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Endpoint: elsewhere}, Secret: []byte("secret")})
+			r.apply(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Endpoint: elsewhere}, Secret: []byte("secret")})
 			r.cloud.SetFault(func(action string) awsfake.Fault {
 				if action == denied {
 					return awsfake.Denied

@@ -13,7 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
 
@@ -56,7 +56,7 @@ func groupThing(g *types.ReplicationGroup) steps.Thing {
 }
 
 // Create implements service.
-func (c *caches) Create(ctx context.Context, r *records.Resource, password string) error {
+func (c *caches) Create(ctx context.Context, r *state.ManagedResource, password string) error {
 	kind, o := kindOf(r), r.Options
 	group, err := subnetsOfCaches(ctx, c.account, c.api)
 	if err != nil {
@@ -126,7 +126,7 @@ func subnetsOfCaches(ctx context.Context, a *account, client *elasticache.Client
 }
 
 // Change implements service.
-func (c *caches) Change(ctx context.Context, r *records.Resource) error {
+func (c *caches) Change(ctx context.Context, r *state.ManagedResource) error {
 	_, err := c.api.ModifyReplicationGroup(ctx, &elasticache.ModifyReplicationGroupInput{
 		ReplicationGroupId: &r.ID, ApplyImmediately: aws.Bool(true), CacheNodeType: text(r.Options, "class"),
 		EngineVersion: text(r.Options, "version"),
@@ -135,7 +135,7 @@ func (c *caches) Change(ctx context.Context, r *records.Resource) error {
 }
 
 // Delete implements service. The cache leaves a snapshot.
-func (c *caches) Delete(ctx context.Context, r *records.Resource) error {
+func (c *caches) Delete(ctx context.Context, r *state.ManagedResource) error {
 	_, err := c.api.DeleteReplicationGroup(ctx, &elasticache.DeleteReplicationGroupInput{
 		ReplicationGroupId: &r.ID, FinalSnapshotIdentifier: &r.Snapshot,
 	})
@@ -179,7 +179,7 @@ func (c *clusters) List(ctx context.Context) (map[string]steps.Thing, error) {
 }
 
 // Create implements service.
-func (c *clusters) Create(ctx context.Context, r *records.Resource, _ string) error {
+func (c *clusters) Create(ctx context.Context, r *state.ManagedResource, _ string) error {
 	group, err := subnetsOfCaches(ctx, c.account, c.api)
 	if err != nil {
 		return err
@@ -200,7 +200,7 @@ func (c *clusters) Create(ctx context.Context, r *records.Resource, _ string) er
 }
 
 // Change implements service.
-func (c *clusters) Change(ctx context.Context, r *records.Resource) error {
+func (c *clusters) Change(ctx context.Context, r *state.ManagedResource) error {
 	_, err := c.api.ModifyCacheCluster(ctx, &elasticache.ModifyCacheClusterInput{
 		CacheClusterId: &r.ID, ApplyImmediately: aws.Bool(true), EngineVersion: text(r.Options, "version"),
 	})
@@ -208,7 +208,7 @@ func (c *clusters) Change(ctx context.Context, r *records.Resource) error {
 }
 
 // Delete implements service. A memcached has nothing to keep.
-func (c *clusters) Delete(ctx context.Context, r *records.Resource) error {
+func (c *clusters) Delete(ctx context.Context, r *state.ManagedResource) error {
 	_, err := c.api.DeleteCacheCluster(ctx, &elasticache.DeleteCacheClusterInput{CacheClusterId: &r.ID})
 	if _, gone := errors.AsType[*types.CacheClusterNotFoundFault](err); gone {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 )
 
 // one is a rack with one resource, whose leader does not fail.
@@ -44,7 +44,7 @@ func (o *one) deploy(options string) {
 	o.run(15 * time.Minute)
 }
 
-func (o *one) record() *records.Resource {
+func (o *one) record() *state.ManagedResource {
 	c, _ := o.View().Cloud()
 	return &c.Resources[0]
 }

@@ -19,7 +19,7 @@ import (
 
 	"slipway/api/managed"
 	"slipway/awsjson"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
 
@@ -28,11 +28,11 @@ type service interface {
 	// List returns everything whose name begins with managed.Prefix.
 	List(ctx context.Context) (map[string]steps.Thing, error)
 	// Create may be called again with the same record: it then makes sure that the one that exists is ours.
-	Create(ctx context.Context, r *records.Resource, password string) error
+	Create(ctx context.Context, r *state.ManagedResource, password string) error
 	// Change sends the options of r, which are only those that change. Everything else stays as AWS has it.
-	Change(ctx context.Context, r *records.Resource) error
+	Change(ctx context.Context, r *state.ManagedResource) error
 	// Delete succeeds if there is nothing any more.
-	Delete(ctx context.Context, r *records.Resource) error
+	Delete(ctx context.Context, r *state.ManagedResource) error
 }
 
 // account is what the services of one account have in common.
@@ -105,7 +105,7 @@ const (
 )
 
 // tags returns the tags of a resource.
-func (a *account) tags(r *records.Resource) [][2]string {
+func (a *account) tags(r *state.ManagedResource) [][2]string {
 	return [][2]string{{tagApp, string(r.App)}, {tagHolder, r.Holder()}, {tagRack, a.rack},
 		{tagResource, string(r.Name)}}
 }

@@ -16,7 +16,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
 
@@ -51,13 +51,13 @@ func (d *databases) List(ctx context.Context) (map[string]steps.Thing, error) {
 }
 
 func (d *databases) thing(i *types.DBInstance) steps.Thing {
-	state := aws.ToString(i.DBInstanceStatus)
+	status := aws.ToString(i.DBInstanceStatus)
 	t := steps.Thing{
-		State: state, Usable: slices.Contains(usableStates, state),
-		Failed:  slices.Contains(brokenStates, state) || strings.HasPrefix(state, "incompatible-"),
+		State: status, Usable: slices.Contains(usableStates, status),
+		Failed:  slices.Contains(brokenStates, status) || strings.HasPrefix(status, "incompatible-"),
 		Foreign: !d.ours(i.TagList), Options: databaseOptions(i),
 	}
-	if p := i.PendingModifiedValues; state == records.Full && (p == nil || p.AllocatedStorage == nil) {
+	if p := i.PendingModifiedValues; status == state.ManagedFull && (p == nil || p.AllocatedStorage == nil) {
 		t.Failed, t.Full = true, true
 	}
 	for _, tag := range i.TagList {
@@ -131,7 +131,7 @@ func text(options map[string]string, name string) *string {
 func flag(options map[string]string, name string) *bool { return aws.Bool(options[name] == "true") }
 
 // Create implements service.
-func (d *databases) Create(ctx context.Context, r *records.Resource, password string) error {
+func (d *databases) Create(ctx context.Context, r *state.ManagedResource, password string) error {
 	kind, o := kindOf(r), r.Options
 	group, err := d.subnetGroup(ctx)
 	if err != nil {
@@ -194,7 +194,7 @@ func groupName(subnets []string) string {
 }
 
 // Change implements service.
-func (d *databases) Change(ctx context.Context, r *records.Resource) error {
+func (d *databases) Change(ctx context.Context, r *state.ManagedResource) error {
 	o := r.Options
 	in := &rds.ModifyDBInstanceInput{
 		DBInstanceIdentifier: &r.ID, ApplyImmediately: aws.Bool(true), EngineVersion: text(o, "version"),
@@ -243,7 +243,7 @@ func completeStorage(in *rds.ModifyDBInstanceInput, has *types.DBInstance) {
 }
 
 // Delete implements service. The database leaves a snapshot, and its automated backups stay.
-func (d *databases) Delete(ctx context.Context, r *records.Resource) error {
+func (d *databases) Delete(ctx context.Context, r *state.ManagedResource) error {
 	_, err := d.api.ModifyDBInstance(ctx, &rds.ModifyDBInstanceInput{
 		DBInstanceIdentifier: &r.ID, DeletionProtection: aws.Bool(false), ApplyImmediately: aws.Bool(true),
 	})
@@ -259,7 +259,7 @@ func (d *databases) Delete(ctx context.Context, r *records.Resource) error {
 	return err
 }
 
-func kindOf(r *records.Resource) managed.Kind {
+func kindOf(r *state.ManagedResource) managed.Kind {
 	k, _ := managed.KindOf(r.Type, "")
 	return k
 }

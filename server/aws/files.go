@@ -13,7 +13,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/awsjson"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
 
@@ -124,7 +124,7 @@ func (f *files) List(ctx context.Context) (map[string]steps.Thing, error) {
 }
 
 // Create implements service. It waits for the file system, because only then it can have mount targets.
-func (f *files) Create(ctx context.Context, r *records.Resource, _ string) error {
+func (f *files) Create(ctx context.Context, r *state.ManagedResource, _ string) error {
 	if len(f.Subnets) == 0 {
 		return api.Errorf(api.CodeConflict,
 			"a file system needs the subnets of your nodes, one in each zone; name them with: slipway aws set --subnets")
@@ -181,10 +181,10 @@ func (f *files) await(ctx context.Context, token string) (id string, err error) 
 }
 
 // Change implements service. Only new file systems can have other options.
-func (f *files) Change(context.Context, *records.Resource) error { return nil }
+func (f *files) Change(context.Context, *state.ManagedResource) error { return nil }
 
 // Delete implements service. AWS deletes a file system only without mount targets, so this takes several calls.
-func (f *files) Delete(ctx context.Context, r *records.Resource) error {
+func (f *files) Delete(ctx context.Context, r *state.ManagedResource) error {
 	found, err := f.all(ctx, r.ID)
 	for _, s := range found {
 		if s.tag(tagRack) != f.rack || s.LifeCycleState == "deleting" || s.LifeCycleState == "deleted" {

@@ -11,7 +11,6 @@ import (
 
 	"slipway/api"
 	"slipway/manifest/links"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -23,7 +22,7 @@ const (
 )
 
 // follow restarts the services whose values have changed at AWS, and reads all values again when it is time to.
-func (t *term) follow(ctx context.Context, c *records.Cloud) {
+func (t *term) follow(ctx context.Context, c *state.Cloud) {
 	v := t.Store.View()
 	for i := range c.Values {
 		t.restart(ctx, v, &c.Values[i])
@@ -42,7 +41,7 @@ func (t *term) follow(ctx context.Context, c *records.Cloud) {
 }
 
 // restart restarts services that still have old values. An earlier leader may have stored the new ones.
-func (t *term) restart(ctx context.Context, v *state.View, held *records.Values) {
+func (t *term) restart(ctx context.Context, v *state.View, held *state.CloudValues) {
 	if a, ok := v.App(held.App); !ok || !a.Created.Equal(held.Born) {
 		return
 	}
@@ -87,7 +86,7 @@ func (r *reader) read(ctx context.Context, text string) (string, error) {
 }
 
 // readValues reads the values of all apps.
-func (t *term) readValues(ctx context.Context, c *records.Cloud) {
+func (t *term) readValues(ctx context.Context, c *state.Cloud) {
 	from := &reader{account: t.opened.Load(), values: map[string]string{}, errs: map[string]error{}}
 	for i := range c.Values {
 		cmd, err := t.refresh(ctx, from, &c.Values[i])
@@ -103,9 +102,9 @@ func (t *term) readValues(ctx context.Context, c *records.Cloud) {
 }
 
 // refresh reads the values of an app, and returns the command that follows; nil for none.
-func (t *term) refresh(ctx context.Context, from *reader, held *records.Values) (*records.PutValues, error) {
+func (t *term) refresh(ctx context.Context, from *reader, held *state.CloudValues) (*state.PutValues, error) {
 	v := t.Store.View()
-	cmd := &records.PutValues{App: held.App, Born: held.Born, Was: held.Version}
+	cmd := &state.PutValues{App: held.App, Born: held.Born, Was: held.Version}
 	a, ok := v.App(held.App)
 	if !ok || !a.Created.Equal(held.Born) {
 		for d := range v.DeletedAppsNamed(held.App) {

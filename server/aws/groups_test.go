@@ -17,7 +17,6 @@ import (
 	phases "slipway/api/pools"
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/provider"
 	"slipway/server/steps/pools"
@@ -39,7 +38,7 @@ func newFleet(t *testing.T, seed uint64, group awsfake.Group) *fleet {
 	f.cloud.SetGroup(group)
 	f.apply(state.SetGrowth{Pool: "web", Growth: &phases.Growth{Max: 5, Provider: phases.AWS, Group: group.Name, Idle: 10 * time.Minute}})
 	f.group = f.cloud.AddTargetGroup(group.Name, "instance")
-	f.apply(records.SetTargets{Pool: "web", Groups: []string{f.group}})
+	f.apply(state.SetTargets{Pool: "web", Groups: []string{f.group}})
 	return f
 }
 
@@ -150,7 +149,7 @@ func (f *fleet) has(machines int) {
 	}
 }
 
-func (f *fleet) cloudOf() *records.Targets {
+func (f *fleet) cloudOf() *state.TargetGroups {
 	c, _ := f.View().Cloud()
 	return c.TargetsOf("web")
 }

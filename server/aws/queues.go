@@ -11,7 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
 
@@ -27,7 +27,7 @@ var attributes = map[string]string{
 	"receiveMessageWaitTimeSeconds": "ReceiveMessageWaitTimeSeconds", "visibilityTimeout": "VisibilityTimeout",
 }
 
-func attributesOf(r *records.Resource) map[string]string {
+func attributesOf(r *state.ManagedResource) map[string]string {
 	out := map[string]string{}
 	for option, name := range attributes {
 		if value := r.Options[option]; value != "" {
@@ -55,7 +55,7 @@ func (q *queues) List(ctx context.Context) (map[string]steps.Thing, error) {
 }
 
 // Create implements service.
-func (q *queues) Create(ctx context.Context, r *records.Resource, _ string) error {
+func (q *queues) Create(ctx context.Context, r *state.ManagedResource, _ string) error {
 	tags := map[string]string{}
 	for _, t := range q.tags(r) {
 		tags[t[0]] = t[1]
@@ -73,14 +73,14 @@ func (q *queues) Create(ctx context.Context, r *records.Resource, _ string) erro
 }
 
 // Change implements service.
-func (q *queues) Change(ctx context.Context, r *records.Resource) error {
+func (q *queues) Change(ctx context.Context, r *state.ManagedResource) error {
 	_, err := q.api.SetQueueAttributes(ctx,
 		&sqs.SetQueueAttributesInput{QueueUrl: &r.Address, Attributes: attributesOf(r)})
 	return err
 }
 
 // Delete implements service.
-func (q *queues) Delete(ctx context.Context, r *records.Resource) error {
+func (q *queues) Delete(ctx context.Context, r *state.ManagedResource) error {
 	at, err := q.api.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &r.ID})
 	if err == nil {
 		_, err = q.api.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: at.QueueUrl})

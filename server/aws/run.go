@@ -13,7 +13,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
@@ -36,11 +35,11 @@ type Store interface {
 
 // Secrets encrypts and decrypts keys and passwords.
 type Secrets interface {
-	Cloud(c *records.Cloud) (string, error)
-	Managed(r *records.Resource) (string, error)
+	Cloud(c *state.Cloud) (string, error)
+	Managed(r *state.ManagedResource) (string, error)
 	SealManaged(id, password string) ([]byte, error)
 	Release(r *api.Release) (api.ReleaseSecrets, error)
-	Values(v *records.Values) (map[string]string, error)
+	Values(v *state.CloudValues) (map[string]string, error)
 	SealValues(app api.AppName, values map[string]string) ([]byte, error)
 }
 
@@ -103,7 +102,7 @@ func Run(ctx context.Context, cfg Config) error {
 }
 
 // open opens the account when its settings are new, and reports whether it is open.
-func (t *term) open(ctx context.Context, c *records.Cloud) bool {
+func (t *term) open(ctx context.Context, c *state.Cloud) bool {
 	if a := t.opened.Load(); a != nil && a.Changed.Equal(c.Changed) {
 		return true
 	}
@@ -125,7 +124,7 @@ func (t *term) open(ctx context.Context, c *records.Cloud) bool {
 }
 
 // list asks those services for what they have that hold something, if it is time to.
-func (t *term) list(ctx context.Context, c *records.Cloud) {
+func (t *term) list(ctx context.Context, c *state.Cloud) {
 	every := map[managed.Service]time.Duration{}
 	for i := range c.Resources {
 		s := kindOf(&c.Resources[i]).Service
@@ -177,7 +176,7 @@ func (t *term) read(ctx context.Context, a *account, name managed.Service, l *li
 	if c, ok := t.Store.View().Cloud(); ok {
 		for i := range c.Resources {
 			if r := &c.Resources[i]; kindOf(r).Service == name && !r.Has(why) {
-				t.propose(ctx, records.NoteResource{ID: r.ID, Problem: why})
+				t.propose(ctx, state.NoteResource{ID: r.ID, Problem: why})
 			}
 		}
 	}
@@ -212,7 +211,7 @@ func (t *term) decide(ctx context.Context) {
 
 // act records a decision, and then asks AWS for what belongs to it.
 func (t *term) act(ctx context.Context, act steps.Act) bool {
-	if m, ok := act.Command.(records.MoveResource); ok && m.New != nil && kindOf(m.New).HasPassword(m.New.Options) {
+	if m, ok := act.Command.(state.MoveResource); ok && m.New != nil && kindOf(m.New).HasPassword(m.New.Options) {
 		one := *m.New
 		var err error
 		if one.Sealed, err = t.Secrets.SealManaged(m.ID, t.NewPassword()); err != nil {

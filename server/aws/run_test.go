@@ -18,7 +18,6 @@ import (
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -46,7 +45,7 @@ func newRack(t *testing.T, seed uint64) *rack {
 		return awsfake.None
 	}
 	r.apply(state.ConfigureRack{Rack: state.Rack{Name: "test", ClusterID: "cluster"}})
-	r.apply(records.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Subnets: []string{"subnet-00000001", "subnet-00000002"}}, Secret: []byte("secret")})
+	r.apply(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Subnets: []string{"subnet-00000001", "subnet-00000002"}}, Secret: []byte("secret")})
 	r.apply(state.CreateApp{App: api.App{Name: "shop"}})
 	return r
 }
@@ -143,15 +142,15 @@ func (r *rack) random() uint64 {
 // plain encrypts nothing.
 type plain struct{}
 
-func (plain) Cloud(c *records.Cloud) (string, error)                { return string(c.Secret), nil }
-func (plain) Managed(r *records.Resource) (string, error)           { return string(r.Sealed), nil }
+func (plain) Cloud(c *state.Cloud) (string, error)                  { return string(c.Secret), nil }
+func (plain) Managed(r *state.ManagedResource) (string, error)      { return string(r.Sealed), nil }
 func (plain) SealManaged(_ string, password string) ([]byte, error) { return []byte(password), nil }
 
 func (plain) Release(r *api.Release) (s api.ReleaseSecrets, err error) {
 	return s, json.Unmarshal([]byte(cmp.Or(string(r.Sealed), "{}")), &s)
 }
 
-func (plain) Values(v *records.Values) (out map[string]string, err error) {
+func (plain) Values(v *state.CloudValues) (out map[string]string, err error) {
 	return out, json.Unmarshal(v.Sealed, &out)
 }
 
@@ -211,7 +210,7 @@ func TestNeverTwoAndNoneForgotten(t *testing.T) {
 				c, _ := r.View().Cloud()
 				for _, name := range []api.ResourceName{"db", "files", "shared"} {
 					one := c.Find(a, name)
-					r.apply(records.MoveResource{ID: one.ID, From: one.Phase, To: managed.Deleting, Snapshot: one.ID + "-final"})
+					r.apply(state.MoveResource{ID: one.ID, From: one.Phase, To: managed.Deleting, Snapshot: one.ID + "-final"})
 				}
 				r.run(40 * time.Minute)
 				r.honest = true

@@ -12,7 +12,7 @@ import (
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 )
 
 // fakeAccount is an account of the fake, in which time passes when the test says so.
@@ -53,7 +53,7 @@ func everyKind(t *testing.T) {
 	}
 	for i, k := range managed.Kinds() {
 		id := managed.NewID("shop", api.ResourceName(k.Type), uint64(i)<<20)
-		r := &records.Resource{Resource: managed.Resource{ID: id, App: "shop", Name: "it", Type: k.Type,
+		r := &state.ManagedResource{Resource: managed.Resource{ID: id, App: "shop", Name: "it", Type: k.Type,
 			Options: k.WithDefaults(nil), Snapshot: id + "-final"}}
 		if k.Type == "rds-postgres" {
 			r.Options["version"] = "16"
@@ -104,11 +104,11 @@ func everyKind(t *testing.T) {
 }
 
 // redirect makes a topic send to one queue and then to another too, and deletes both.
-func (f *fakeAccount) redirect(t *testing.T, topic *records.Resource) {
+func (f *fakeAccount) redirect(t *testing.T, topic *state.ManagedResource) {
 	t.Helper()
 	names := []string{"slipway-shop-a", "slipway-shop-b"}
 	for i, id := range names {
-		queue := &records.Resource{Resource: managed.Resource{ID: id, Type: "sqs"}}
+		queue := &state.ManagedResource{Resource: managed.Resource{ID: id, Type: "sqs"}}
 		defer func() { _ = f.services[managed.Queues].Delete(t.Context(), queue) }() // the next kind lists what is left
 		topic.Options["queue"] = id
 		err := f.services[managed.Queues].Create(t.Context(), queue, "")
@@ -143,7 +143,7 @@ func rights(t *testing.T, c *awsfake.Cloud, groups bool) {
 func TestChangesOfADatabase(t *testing.T) {
 	f := newAccount(t)
 	k, _ := managed.KindOf("postgres", "aws")
-	r := &records.Resource{Resource: managed.Resource{ID: "slipway-shop-db-a", Type: k.Type, Options: k.WithDefaults(map[string]string{"version": "16"})}}
+	r := &state.ManagedResource{Resource: managed.Resource{ID: "slipway-shop-db-a", Type: k.Type, Options: k.WithDefaults(map[string]string{"version": "16"})}}
 	s := f.services[k.Service]
 	if err := s.Create(t.Context(), r, "0123456789abcdef"); err != nil {
 		t.Fatal(err)
@@ -164,7 +164,7 @@ func TestChangesOfADatabase(t *testing.T) {
 func TestAdoption(t *testing.T) {
 	f := newAccount(t)
 	k, _ := managed.KindOf("rds-mysql", "")
-	r := &records.Resource{Born: f.now, Resource: managed.Resource{ID: "slipway-shop-db-a", App: "shop", Name: "db", Type: k.Type, Options: k.WithDefaults(nil)}}
+	r := &state.ManagedResource{Born: f.now, Resource: managed.Resource{ID: "slipway-shop-db-a", App: "shop", Name: "db", Type: k.Type, Options: k.WithDefaults(nil)}}
 	s := f.services[k.Service]
 	if err := s.Create(t.Context(), r, "0123456789abcdef"); err != nil {
 		t.Fatal(err)
@@ -202,7 +202,7 @@ func TestKeysOfTheServer(t *testing.T) {
 // TestRefusals: an error says what AWS refuses, the request, and what to do next.
 func TestRefusals(t *testing.T) {
 	f := newAccount(t)
-	db := &records.Resource{Resource: managed.Resource{ID: "slipway-shop-db-a", Type: "rds-postgres", Options: map[string]string{"class": "db.t3.micro", "storage": "20"}}}
+	db := &state.ManagedResource{Resource: managed.Resource{ID: "slipway-shop-db-a", Type: "rds-postgres", Options: map[string]string{"class": "db.t3.micro", "storage": "20"}}}
 	for _, test := range []struct {
 		name  string
 		set   func()

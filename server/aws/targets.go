@@ -12,7 +12,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"slipway/api"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/steps/targets"
 )
@@ -107,7 +106,7 @@ func (t *Targets) Serves(id api.NodeID) bool {
 }
 
 // pool keeps the groups of a pool up to date, and records the first problem.
-func (t *Targets) pool(ctx context.Context, of *records.Targets) {
+func (t *Targets) pool(ctx context.Context, of *state.TargetGroups) {
 	problem := ""
 	for _, arn := range of.Groups {
 		last, again := t.failed[arn]
@@ -125,7 +124,7 @@ func (t *Targets) pool(ctx context.Context, of *records.Targets) {
 		return
 	}
 	res, err := t.Store.Propose(ctx, state.Entry{At: t.Now(), Actor: "rack",
-		Command: records.NoteTargets{Pool: of.Pool, Problem: problem}})
+		Command: state.NoteTargets{Pool: of.Pool, Problem: problem}})
 	if err == nil && res.Err != nil {
 		err = res.Err
 	}

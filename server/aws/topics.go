@@ -15,7 +15,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
+	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )
 
@@ -51,7 +51,7 @@ func nameIn(arn *string) string {
 }
 
 // Create implements service. SNS refuses a name that exists with other tags, so a topic that it returns is ours.
-func (t *topics) Create(ctx context.Context, r *records.Resource, _ string) error {
+func (t *topics) Create(ctx context.Context, r *state.ManagedResource, _ string) error {
 	in := &sns.CreateTopicInput{Name: &r.ID}
 	for _, tag := range t.tags(r) {
 		in.Tags = append(in.Tags, types.Tag{Key: aws.String(tag[0]), Value: aws.String(tag[1])})
@@ -64,12 +64,12 @@ func (t *topics) Create(ctx context.Context, r *records.Resource, _ string) erro
 }
 
 // Change implements service.
-func (t *topics) Change(ctx context.Context, r *records.Resource) error {
+func (t *topics) Change(ctx context.Context, r *state.ManagedResource) error {
 	return t.subscribe(ctx, r, r.Address)
 }
 
 // Delete implements service. The subscriptions end with the topic.
-func (t *topics) Delete(ctx context.Context, r *records.Resource) error {
+func (t *topics) Delete(ctx context.Context, r *state.ManagedResource) error {
 	all, err := t.List(ctx)
 	if topic, exists := all[r.ID]; err == nil && exists {
 		_, err = t.api.DeleteTopic(ctx, &sns.DeleteTopicInput{TopicArn: &topic.Address})
@@ -79,7 +79,7 @@ func (t *topics) Delete(ctx context.Context, r *records.Resource) error {
 
 // subscribe makes a topic send to the queue of its options. Earlier subscriptions stay: AWS cannot limit the right to
 // end them to what belongs to the rack.
-func (t *topics) subscribe(ctx context.Context, r *records.Resource, topic string) error {
+func (t *topics) subscribe(ctx context.Context, r *state.ManagedResource, topic string) error {
 	name := r.Options["queue"]
 	if name == "" {
 		return nil
@@ -130,7 +130,7 @@ func (t *topics) admit(ctx context.Context, name, topics string) (arn string, er
 
 // withQueue returns a record whose option queue is the ID of the queue, which the manifest calls by its name. It waits
 // until the queue is ready: an app can ask for both at once.
-func (t *term) withQueue(ctx context.Context, r *records.Resource) (*records.Resource, error) {
+func (t *term) withQueue(ctx context.Context, r *state.ManagedResource) (*state.ManagedResource, error) {
 	name := r.Options["queue"]
 	if name == "" {
 		return r, nil

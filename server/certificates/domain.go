@@ -13,7 +13,6 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"slipway/api"
-	"slipway/raftstore/nodes"
 	"slipway/raftstore/state"
 	"slipway/server/lookup"
 )
@@ -81,7 +80,7 @@ func (s *routersSolver) wait(ctx context.Context, q acme.Challenge) error {
 	defer cancel()
 	v := s.Store.View()
 	for version := v.RoutesVersion(); ; {
-		late := nodes.Behind(v.Nodes(), version)
+		late := state.NodeBehind(v.Nodes(), version)
 		if late == nil {
 			break
 		}

@@ -14,7 +14,6 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore"
-	"slipway/raftstore/nodes"
 	"slipway/raftstore/state"
 	"slipway/server"
 	"slipway/server/control"
@@ -133,7 +132,7 @@ func TestBadTokensAndLabels(t *testing.T) {
 		}
 	}
 	many := map[string]string{}
-	for i := range nodes.LabelsMax + 1 {
+	for i := range state.LabelsMax + 1 {
 		many[fmt.Sprint("l", i)] = "x"
 	}
 	for what, r := range map[string]*pb.UpdateNodeRequest{

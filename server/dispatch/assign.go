@@ -9,7 +9,6 @@ import (
 
 	"slipway/api"
 	"slipway/manifest/links"
-	"slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -22,9 +21,9 @@ type secrets interface {
 	Registry(r *state.Registry) (api.RegistryLogin, error)
 	Certificate(r *state.Certificate) (string, error)
 	TicketKeys(r *state.TicketKeys) (string, error)
-	Drain(r *state.Drain) (api.DrainTarget, error)
-	Managed(r *managed.Resource) (string, error)
-	Values(v *managed.Values) (map[string]string, error)
+	Drain(r *state.LogDrain) (api.DrainTarget, error)
+	Managed(r *state.ManagedResource) (string, error)
+	Values(v *state.CloudValues) (map[string]string, error)
 }
 
 // assignment returns the assignment of a process.

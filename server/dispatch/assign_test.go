@@ -10,7 +10,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -56,15 +55,15 @@ func (plain) Command(*api.Process) ([]string, error)            { return nil, ni
 func (plain) Variables(*api.Process) (map[string]string, error) { return nil, nil }
 func (plain) Certificate(r *state.Certificate) (string, error)  { return string(r.Sealed), nil }
 func (plain) TicketKeys(r *state.TicketKeys) (string, error)    { return string(r.Sealed), nil }
-func (plain) Managed(r *managed.Resource) (string, error)       { return string(r.Sealed), nil }
-func (plain) Values(v *managed.Values) (out map[string]string, err error) {
+func (plain) Managed(r *state.ManagedResource) (string, error)  { return string(r.Sealed), nil }
+func (plain) Values(v *state.CloudValues) (out map[string]string, err error) {
 	if v != nil {
 		err = json.Unmarshal(v.Sealed, &out)
 	}
 	return out, err
 }
 
-func (plain) Drain(r *state.Drain) (api.DrainTarget, error) {
+func (plain) Drain(r *state.LogDrain) (api.DrainTarget, error) {
 	return api.DrainTarget{URL: string(r.Sealed)}, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"slipway/api"
-	"slipway/raftstore/nodes"
 	"slipway/raftstore/state"
 )
 
@@ -19,7 +18,7 @@ func (s *Server) recordDisk(ctx context.Context, node api.NodeID, beat api.Heart
 	if beat.VolumesPending && beat.Disk != nil && n.Disk != nil {
 		beat.Disk.Oversized = n.Disk.Oversized
 	}
-	if !nodes.DiskMoved(n.Disk, beat.Disk) {
+	if !state.DiskMoved(n.Disk, beat.Disk) {
 		return
 	}
 	_, err := s.cfg.Store.Propose(ctx, s.entry(node, state.ReportDisk{Node: node, Disk: beat.Disk}))

@@ -16,8 +16,8 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore"
-	"slipway/raftstore/processes"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/processes"
 )
 
 // Store is the part of the replicated state that dispatch needs.

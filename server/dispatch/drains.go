@@ -92,7 +92,7 @@ func (s *Server) RackDrains(
 }
 
 // ofDrain returns a drain with the passwords that it needs.
-func (s *Server) ofDrain(r *state.Drain) [][]byte {
+func (s *Server) ofDrain(r *state.LogDrain) [][]byte {
 	target, err := s.cfg.Secrets.Drain(r)
 	if err != nil {
 		s.cfg.Log.Error("drain left out", "drain", r.Name, "err", err)

@@ -9,7 +9,6 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/manifest/links"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -80,7 +79,7 @@ func withShares(v *state.View, a *api.App, release api.ReleaseID, spec api.Servi
 }
 
 // valuesOf returns what AWS has told about the references of an app; nil if it has none.
-func valuesOf(v *state.View, a *api.App) *records.Values {
+func valuesOf(v *state.View, a *api.App) *state.CloudValues {
 	if c, ok := v.Cloud(); ok {
 		return c.ValuesOf(a.Name, a.Created)
 	}

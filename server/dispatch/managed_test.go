@@ -6,7 +6,6 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
@@ -23,13 +22,13 @@ func TestNewValuesReachTheNextCopy(t *testing.T) {
 		}
 	}
 	spec := api.ServiceSpec{Name: "web", Files: []api.File{{Path: "/run/secrets/TOKEN", Secret: "TOKEN"}}}
-	apply(records.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
+	apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
 	apply(state.CreateApp{App: api.App{Name: "shop"}})
 	apply(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
 	apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}})
 	cache := new(assignmentCache)
 	for version, value := range []string{"one", "two"} {
-		apply(records.PutValues{App: "shop", Was: uint64(version), Sealed: []byte(`{"mine": "` + value + `", "t0ken": "file ` + value + `"}`)})
+		apply(state.PutValues{App: "shop", Was: uint64(version), Sealed: []byte(`{"mine": "` + value + `", "t0ken": "file ` + value + `"}`)})
 		doc, err := cache.appendAssignment(nil, s.View(), &api.Process{ID: "p1", Kind: api.KindService, App: "shop", Service: "web", Release: "R1"}, plain{})
 		if err != nil {
 			t.Fatal(err)
@@ -55,7 +54,7 @@ func TestSharesOfFileSystems(t *testing.T) {
 	mounts := []api.Mount{{ID: "a", Path: "/data", Share: "files:/shop"}, {ID: "b", Path: "/other", Share: "nfs.test:/"}, {ID: "c", Path: "/tmp"}}
 	spec := api.ServiceSpec{Name: "web", Mounts: mounts, InitContainer: &api.InitContainer{Mounts: mounts[:1]}}
 	release := api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}, Managed: map[api.ResourceName]map[string]string{"files": {"type": "efs"}}}
-	apply(records.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
+	apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
 	apply(state.CreateApp{App: api.App{Name: "shop"}})
 	apply(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
 	apply(state.CreateRelease{Release: release})
@@ -63,9 +62,9 @@ func TestSharesOfFileSystems(t *testing.T) {
 	if why := steps.Awaited(s.View(), a, "R1", &spec); why != "files: AWS is asked for it in a moment" {
 		t.Errorf("before, the service waits for %q", why)
 	}
-	one := &records.Resource{Born: a.Created, Resource: managed.Resource{App: "shop", Name: "files", Type: "efs"}}
-	apply(records.MoveResource{ID: "slipway-shop-files-a", To: managed.Creating, New: one})
-	apply(records.MoveResource{ID: "slipway-shop-files-a", From: managed.Creating, To: managed.Ready, Address: "nfs://fs-1.efs.test:2049/"})
+	one := &state.ManagedResource{Born: a.Created, Resource: managed.Resource{App: "shop", Name: "files", Type: "efs"}}
+	apply(state.MoveResource{ID: "slipway-shop-files-a", To: managed.Creating, New: one})
+	apply(state.MoveResource{ID: "slipway-shop-files-a", From: managed.Creating, To: managed.Ready, Address: "nfs://fs-1.efs.test:2049/"})
 	if why := steps.Awaited(s.View(), a, "R1", &spec); why != "" {
 		t.Errorf("after, the service waits for %q", why)
 	}

@@ -4,20 +4,20 @@ import (
 	"fmt"
 
 	"slipway/api"
-	"slipway/raftstore/managed"
+	"slipway/raftstore/state"
 )
 
 // cloudIndex has the records of AWS that have a problem, by app. Those of deleted apps are under "".
 type cloudIndex struct {
-	resources map[api.AppName][]*managed.Resource
-	values    map[api.AppName]*managed.Values
+	resources map[api.AppName][]*state.ManagedResource
+	values    map[api.AppName]*state.CloudValues
 }
 
 func (s *search) cloudIndex() *cloudIndex {
 	if s.cloud != nil {
 		return s.cloud
 	}
-	s.cloud = &cloudIndex{map[api.AppName][]*managed.Resource{}, map[api.AppName]*managed.Values{}}
+	s.cloud = &cloudIndex{map[api.AppName][]*state.ManagedResource{}, map[api.AppName]*state.CloudValues{}}
 	cloud, ok := s.v.Cloud()
 	if !ok {
 		return s.cloud
@@ -40,8 +40,8 @@ func (s *search) cloudIndex() *cloudIndex {
 }
 
 // atAWS returns what is wrong with a resource; "" for nothing.
-func atAWS(r *managed.Resource) string {
-	if r.Problem == "" && r.State == managed.Lost {
+func atAWS(r *state.ManagedResource) string {
+	if r.Problem == "" && r.State == state.ManagedLost {
 		return "somebody has deleted it at AWS"
 	}
 	return r.Problem
@@ -71,9 +71,9 @@ func (s *search) resourcesAtAWS(app api.AppName) {
 			Next:     []string{command(app, "resources")},
 		}
 		switch {
-		case r.State == managed.Lost:
+		case r.State == state.ManagedLost:
 			t.State, t.Summary, t.Urgent = "gone", fmt.Sprintf("%s is gone at AWS", r.Name), true
-		case r.State == managed.Full:
+		case r.State == state.ManagedFull:
 			t.State, t.Summary, t.Urgent = "full", fmt.Sprintf("the storage of %s is full", r.Name), true
 		case r.Refused():
 			t.Summary = fmt.Sprintf("AWS refuses a change of %s", r.Name)

@@ -7,8 +7,6 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pools"
-	"slipway/raftstore/buckets"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/troubles"
 )
@@ -214,7 +212,7 @@ func TestBadOrLateBackup(t *testing.T) {
 
 func TestBackupIsNotInTheBucket(t *testing.T) {
 	r, backup := database(t)
-	store := buckets.BackupStore{Endpoint: "https://s3.example.com", Bucket: "b", AccessKey: "k", Sealed: []byte("s")}
+	store := state.BackupStore{Endpoint: "https://s3.example.com", Bucket: "b", AccessKey: "k", Sealed: []byte("s")}
 	r.apply(state.PutBackupStore{Store: store})
 	b := backup(api.BackupProved, "")
 	r.apply(state.StoreBackup{Name: state.BackupName(&b), Problem: "access denied"})
@@ -282,7 +280,7 @@ func TestImportedCertificateExpires(t *testing.T) {
 
 func TestDrainDropsLines(t *testing.T) {
 	r := running(t)
-	r.apply(state.PutDrain{Drain: state.Drain{Name: "logs", URL: "syslog://logs.example.com", Sealed: []byte("s")}})
+	r.apply(state.PutLogDrain{Drain: state.LogDrain{Name: "logs", URL: "syslog://logs.example.com", Sealed: []byte("s")}})
 	created := r.Now()
 	r.do("run 1s")
 	leader := r.Now()
@@ -306,32 +304,32 @@ func TestDrainDropsLines(t *testing.T) {
 	r.want()
 	report(api.DrainCounts{Dropped: 3})
 	r.says(r.want("drain/logs dropping")[0], "dropped lines: 1,")
-	r.apply(state.RemoveDrain{Name: "logs"})
+	r.apply(state.RemoveLogDrain{Name: "logs"})
 	r.want()
 }
 
 func TestAWSRefuses(t *testing.T) {
 	r := running(t)
 	a, _ := r.State.View().App("shop")
-	db := &records.Resource{Resource: managed.Resource{App: "shop", Name: "db", Type: "rds-postgres"}, Born: a.Created}
-	r.apply(records.SetAccount{Account: managed.Account{Region: "eu-west-1"}},
-		records.MoveResource{ID: "shop-db", To: managed.Creating, New: db, Asks: true})
+	db := &state.ManagedResource{Resource: managed.Resource{App: "shop", Name: "db", Type: "rds-postgres"}, Born: a.Created}
+	r.apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}},
+		state.MoveResource{ID: "shop-db", To: managed.Creating, New: db, Asks: true})
 	r.want()
-	r.apply(records.NoteResource{ID: "shop-db", Problem: "DBParameterGroupNotFound"})
+	r.apply(state.NoteResource{ID: "shop-db", Problem: "DBParameterGroupNotFound"})
 	r.says(r.want("aws/shop/shop-db refused")[0], "db has a problem", "DBParameterGroupNotFound")
-	r.apply(records.NoteResource{ID: "shop-db", State: "available"})
+	r.apply(state.NoteResource{ID: "shop-db", State: "available"})
 	r.want()
-	r.apply(records.MoveResource{ID: "shop-db", From: managed.Creating, To: managed.Ready},
-		records.MoveResource{ID: "shop-db", From: managed.Ready, To: managed.Changing, Asks: true},
-		records.NoteResource{ID: "shop-db", Problem: "class db.huge does not exist"})
+	r.apply(state.MoveResource{ID: "shop-db", From: managed.Creating, To: managed.Ready},
+		state.MoveResource{ID: "shop-db", From: managed.Ready, To: managed.Changing, Asks: true},
+		state.NoteResource{ID: "shop-db", Problem: "class db.huge does not exist"})
 	r.says(r.want("aws/shop/shop-db refused")[0], "AWS refuses a change of db", "db.huge")
-	r.apply(records.NoteResource{ID: "shop-db", Accepted: true})
+	r.apply(state.NoteResource{ID: "shop-db", Accepted: true})
 	r.want()
-	r.apply(records.PutValues{App: "shop", Born: a.Created, Sealed: []byte("s"), Problem: "TOKEN: access denied"})
+	r.apply(state.PutValues{App: "shop", Born: a.Created, Sealed: []byte("s"), Problem: "TOKEN: access denied"})
 	r.says(r.want("aws/shop/variables refused")[0], "TOKEN: access denied")
-	r.apply(records.NoteResource{ID: "shop-db", State: records.Lost})
+	r.apply(state.NoteResource{ID: "shop-db", State: state.ManagedLost})
 	r.want("aws/shop/shop-db gone", "aws/shop/variables refused")
-	r.apply(records.NoteResource{ID: "shop-db", State: "available", Problem: "deletion protection is on"})
+	r.apply(state.NoteResource{ID: "shop-db", State: "available", Problem: "deletion protection is on"})
 	r.do("delete", "run 30s")
 	r.says(r.want("aws/shop-db refused")[0], "slipway aws")
 }

@@ -8,7 +8,6 @@ import (
 	"slipway/api/managed"
 	"slipway/api/pb"
 	"slipway/api/pools"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 )
@@ -45,7 +44,7 @@ func (s Accounts) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document
 			"the rack has format %d, and an account at AWS needs format %d; finish the upgrade first: slipway rack upgrade",
 			v.Format(), state.FormatManaged))
 	}
-	cmd := records.SetAccount{}
+	cmd := state.SetAccount{}
 	if err := json.Unmarshal(r.GetAccount(), &cmd.Account); err != nil {
 		return nil, pb.Error(api.Errorf(api.CodeInvalid, "the settings of the account cannot be read: %v", err))
 	}
@@ -87,7 +86,7 @@ func (s Accounts) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document
 
 // keepNetwork gives new settings the subnets and security groups that they do not name. These exist only in one region
 // of one account. old is nil if there were no settings.
-func keepNetwork(at *managed.Account, old *records.Cloud) {
+func keepNetwork(at *managed.Account, old *state.Cloud) {
 	was := managed.Account{}
 	if old != nil && old.Region == at.Region && old.Endpoint == at.Endpoint && old.Number == at.Number {
 		was = old.Account
@@ -135,12 +134,12 @@ func (s Accounts) RemoveAWS(ctx context.Context, r *pb.RemoveAWSRequest) (*pb.Em
 				f.Pool, f.From(), f.Pool))
 		}
 	}
-	_, err = s.Propose(ctx, s.Request(ctx, r.GetRequestId()), "aws", records.RemoveAccount{})
+	_, err = s.Propose(ctx, s.Request(ctx, r.GetRequestId()), "aws", state.RemoveAccount{})
 	return core.Done(err)
 }
 
 // checkValues returns an error if the environment of a release refers to values at AWS.
-func (s Accounts) checkValues(held *records.Values, r *api.Release) error {
+func (s Accounts) checkValues(held *state.CloudValues, r *api.Release) error {
 	values, err := s.Secrets.Values(held)
 	if err != nil || len(values) == 0 {
 		return err

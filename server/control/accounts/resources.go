@@ -7,7 +7,6 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 )
@@ -95,7 +94,7 @@ func (s Accounts) detached(
 }
 
 // info describes a resource. Only those who may see environments get its URL.
-func (s Accounts) info(ctx context.Context, r *records.Resource) (api.ResourceInfo, error) {
+func (s Accounts) info(ctx context.Context, r *state.ManagedResource) (api.ResourceInfo, error) {
 	info := api.ResourceInfo{Name: r.Name, Type: r.Type, Status: r.Status(), AWS: r.ID, Waiting: r.Waits(r.Name)}
 	if info.Waiting == "" {
 		info.Waiting = r.Problem
@@ -144,7 +143,7 @@ func (s Accounts) Delete(ctx context.Context, r *pb.ObjectRequest) (known bool, 
 			one = nil // the one that the rack runs is meant
 		}
 	}
-	if i := slices.IndexFunc(c.Resources, func(m records.Resource) bool {
+	if i := slices.IndexFunc(c.Resources, func(m state.ManagedResource) bool {
 		return m.ID == r.GetId() && m.App == a.Name
 	}); i >= 0 {
 		one = &c.Resources[i]
@@ -152,7 +151,7 @@ func (s Accounts) Delete(ctx context.Context, r *pb.ObjectRequest) (known bool, 
 	if one == nil {
 		return false, nil
 	}
-	if used(v, a, one) && one.State != records.Lost {
+	if used(v, a, one) && one.State != state.ManagedLost {
 		return true, api.Errorf(api.CodeConflict,
 			"resource %s is in the manifest of app %s, and its data is in use; remove it from the manifest and deploy, then delete it",
 			one.Name, a.Name)
@@ -160,7 +159,7 @@ func (s Accounts) Delete(ctx context.Context, r *pb.ObjectRequest) (known bool, 
 	if one.Phase == managed.Deleting {
 		return true, nil
 	}
-	cmd := records.MoveResource{ID: one.ID, From: one.Phase, To: managed.Deleting}
+	cmd := state.MoveResource{ID: one.ID, From: one.Phase, To: managed.Deleting}
 	if k, _ := managed.KindOf(one.Type, ""); k.Snapshots() {
 		cmd.Snapshot = one.ID + "-final"
 	}
@@ -169,7 +168,7 @@ func (s Accounts) Delete(ctx context.Context, r *pb.ObjectRequest) (known bool, 
 }
 
 // used reports whether a release that is in force, or will be, asks for a resource.
-func used(v *state.View, a *api.App, one *records.Resource) bool {
+func used(v *state.View, a *api.App, one *state.ManagedResource) bool {
 	for _, id := range []api.ReleaseID{a.Release, v.TargetRelease(a)} {
 		if r, asked := v.Managed(a, id, one.Name); asked && r != nil && r.ID == one.ID {
 			return true

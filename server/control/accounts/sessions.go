@@ -12,7 +12,6 @@ import (
 	"slipway/api/pb"
 	"slipway/manifest"
 	"slipway/manifest/tools"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 )
@@ -47,7 +46,7 @@ func (s Accounts) Reach(
 }
 
 // resourceOf returns the usable resource at AWS that a session names by its service.
-func resourceOf(v *state.View, a *api.App, open *pb.Open) *records.Resource {
+func resourceOf(v *state.View, a *api.App, open *pb.Open) *state.ManagedResource {
 	c, ok := v.Cloud()
 	service := api.ServiceName(open.GetService())
 	if _, runs := v.Spec(v.TargetRelease(a), service); !ok || runs ||
@@ -64,7 +63,7 @@ func resourceOf(v *state.View, a *api.App, open *pb.Open) *records.Resource {
 }
 
 // connect connects a client with a resource, through a node.
-func (s Accounts) connect(stream core.SessionStream, v *state.View, r *records.Resource, open *pb.Open) error {
+func (s Accounts) connect(stream core.SessionStream, v *state.View, r *state.ManagedResource, open *pb.Open) error {
 	at, err := url.Parse(r.Address)
 	if err != nil {
 		return err
@@ -99,7 +98,7 @@ func nodeOf(v *state.View, app api.AppName) (found api.NodeID) {
 }
 
 // result returns the error of a session that has no result.
-func result(ended bool, err error, node api.NodeID, r *records.Resource) error {
+func result(ended bool, err error, node api.NodeID, r *state.ManagedResource) error {
 	if err == nil && !ended {
 		err = api.Errorf(api.CodeUnavailable, "node %s ended the session with resource %s; its result is not known", node,
 			r.Name)
@@ -110,7 +109,7 @@ func result(ended bool, err error, node api.NodeID, r *records.Resource) error {
 // runClient runs a command in a process of its own, with the image that the type of the resource has in the rack. The
 // process stops with the session.
 func (s Accounts) runClient(
-	stream core.SessionStream, v *state.View, a *api.App, r *records.Resource, open *pb.Open,
+	stream core.SessionStream, v *state.View, a *api.App, r *state.ManagedResource, open *pb.Open,
 ) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
@@ -143,7 +142,7 @@ func (s Accounts) runClient(
 
 // newClient makes the record of a process that has the client programs of a resource.
 func (s Accounts) newClient(
-	ctx context.Context, v *state.View, a *api.App, r *records.Resource,
+	ctx context.Context, v *state.View, a *api.App, r *state.ManagedResource,
 ) (*api.Process, error) {
 	release := releaseWith(v, a.Name, r.Name.Service()+api.ClientImage)
 	if release == nil {
@@ -184,7 +183,7 @@ func releaseWith(v *state.View, app api.AppName, image api.ServiceName) *api.Rel
 
 // awaitClient waits until a process runs. If that takes long, it tells its user why.
 func (s Accounts) awaitClient(
-	stream core.SessionStream, r *records.Resource, id api.ProcessID,
+	stream core.SessionStream, r *state.ManagedResource, id api.ProcessID,
 ) (p *api.Process, err error) {
 	ctx, cancel := context.WithTimeout(stream.Context(), clientStart)
 	defer cancel()
@@ -229,7 +228,7 @@ func (s Accounts) stop(ctx context.Context, id api.ProcessID) {
 
 // describeClient adds how sessions reach a resource: the service that stands for it, its port, and the commands of its
 // type. ElastiCache refuses the command that exports a cache.
-func describeClient(info *api.ResourceInfo, r *records.Resource) {
+func describeClient(info *api.ResourceInfo, r *state.ManagedResource) {
 	kind, _ := managed.KindOf(r.Type, "")
 	at, err := url.Parse(r.Address)
 	if err != nil || kind.Port == 0 || !r.Usable() {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"slipway/api"
-	"slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -149,12 +148,12 @@ func (s *Secrets) SealCertificate(r *state.Certificate, key string) error {
 }
 
 // Drain opens the target of a drain.
-func (s *Secrets) Drain(r *state.Drain) (api.DrainTarget, error) {
+func (s *Secrets) Drain(r *state.LogDrain) (api.DrainTarget, error) {
 	return open[api.DrainTarget](s.keyring, r.Sealed, "drain/"+r.Name)
 }
 
 // SealDrain sets the target of a drain.
-func (s *Secrets) SealDrain(r *state.Drain, target api.DrainTarget) error {
+func (s *Secrets) SealDrain(r *state.LogDrain, target api.DrainTarget) error {
 	var err error
 	r.Sealed, err = seal(s.keyring, target, "drain/"+r.Name)
 	return err
@@ -229,7 +228,7 @@ func (s *Secrets) SealWebhook(url, secret string) ([]byte, error) {
 }
 
 // Cloud opens the secret key of the account at AWS.
-func (s *Secrets) Cloud(c *managed.Cloud) (string, error) {
+func (s *Secrets) Cloud(c *state.Cloud) (string, error) {
 	return open[string](s.keyring, c.Secret, "aws/"+c.AccessKey+"/"+c.Endpoint)
 }
 
@@ -239,7 +238,7 @@ func (s *Secrets) SealCloud(accessKey, endpoint, secret string) ([]byte, error) 
 }
 
 // Managed opens the password of a resource at AWS; "" if it has none.
-func (s *Secrets) Managed(r *managed.Resource) (string, error) {
+func (s *Secrets) Managed(r *state.ManagedResource) (string, error) {
 	return open[string](s.keyring, r.Sealed, "managed/"+r.ID)
 }
 
@@ -249,7 +248,7 @@ func (s *Secrets) SealManaged(id, password string) ([]byte, error) {
 }
 
 // Values opens what AWS has told about the references of an app, by reference. nil has none.
-func (s *Secrets) Values(v *managed.Values) (map[string]string, error) {
+func (s *Secrets) Values(v *state.CloudValues) (map[string]string, error) {
 	if v == nil {
 		return nil, nil
 	}

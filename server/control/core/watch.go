@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/raftstore/nodes"
 	"slipway/raftstore/state"
 )
 
@@ -34,7 +33,7 @@ func (s *Server) WaitRouters(ctx context.Context) error {
 	wait, cancel := context.WithTimeout(ctx, routersMax)
 	defer cancel()
 	err := s.Follow(wait, v, func(v *state.View) (bool, error) {
-		late = nodes.Behind(v.Nodes(), version)
+		late = state.NodeBehind(v.Nodes(), version)
 		return late != nil, nil
 	})
 	if err != nil && ctx.Err() == nil {

@@ -182,7 +182,7 @@ func (s Machines) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docu
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	record := state.Drain{Name: r.GetName(), App: api.AppName(r.GetApp()), URL: endpoint.Public(target), Rack: r.GetRack()}
+	record := state.LogDrain{Name: r.GetName(), App: api.AppName(r.GetApp()), URL: endpoint.Public(target), Rack: r.GetRack()}
 	if record.Name == "" {
 		record.Name = freeDrainName(v, &target)
 	}
@@ -201,7 +201,7 @@ func (s Machines) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docu
 	if err := s.Secrets.SealDrain(&record, target); err != nil {
 		return nil, pb.Error(err)
 	}
-	res, err := s.Propose(ctx, s.Request(ctx, r.GetRequestId()), "drain", state.PutDrain{Drain: record})
+	res, err := s.Propose(ctx, s.Request(ctx, r.GetRequestId()), "drain", state.PutLogDrain{Drain: record})
 	if err != nil {
 		return nil, pb.Error(err)
 	}
@@ -270,7 +270,7 @@ func (s Machines) RemoveDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Empt
 				d.Name, d.Resource, d.App))
 		}
 	}
-	_, err := s.Propose(ctx, s.Request(ctx, r.GetRequestId()), "drain", state.RemoveDrain{Name: r.GetName()})
+	_, err := s.Propose(ctx, s.Request(ctx, r.GetRequestId()), "drain", state.RemoveLogDrain{Name: r.GetName()})
 	return core.Done(err)
 }
 

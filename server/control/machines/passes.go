@@ -7,7 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/raftstore/passes"
+	"slipway/raftstore/state"
 	"slipway/server/control/core"
 )
 
@@ -38,16 +38,16 @@ func (s Machines) GetCaller(ctx context.Context, _ *pb.GetCallerRequest) (*pb.Do
 
 // OpenConsole creates a link for the caller's browser.
 func (s Machines) OpenConsole(ctx context.Context, _ *pb.OpenConsoleRequest) (*pb.PassReply, error) {
-	return s.openPass(ctx, passes.Pass{Link: true}, linkLife)
+	return s.openPass(ctx, state.Pass{Link: true}, linkLife)
 }
 
 // SignIn creates a pass. If the caller has a link, it is used up.
 func (s Machines) SignIn(ctx context.Context, _ *pb.SignInRequest) (*pb.PassReply, error) {
-	return s.openPass(ctx, passes.Pass{}, passLife)
+	return s.openPass(ctx, state.Pass{}, passLife)
 }
 
 // openPass creates a pass or a link. A pass cannot create others: it could otherwise live for ever.
-func (s Machines) openPass(ctx context.Context, p passes.Pass, life time.Duration) (*pb.PassReply, error) {
+func (s Machines) openPass(ctx context.Context, p state.Pass, life time.Duration) (*pb.PassReply, error) {
 	token, with, link := s.Cfg.Callers.Pass(ctx)
 	if with != "" && (!link || p.Link) {
 		return nil, pb.Error(api.Errorf(api.CodeDenied,
@@ -56,7 +56,7 @@ func (s Machines) openPass(ctx context.Context, p passes.Pass, life time.Duratio
 	secret, hash := s.Cfg.Callers.NewToken()
 	p.ID, p.Token, p.Created = hex.EncodeToString(hash), token, s.Cfg.Now().UTC()
 	p.Expires = p.Created.Add(life)
-	if _, err := s.Propose(ctx, s.Request(ctx, ""), "pass", passes.OpenPass{Pass: p, Link: with}); err != nil {
+	if _, err := s.Propose(ctx, s.Request(ctx, ""), "pass", state.OpenPass{Pass: p, Link: with}); err != nil {
 		return nil, pb.Error(err)
 	}
 	return &pb.PassReply{Secret: secret, Expires: p.Expires.UnixNano()}, nil
@@ -69,6 +69,6 @@ func (s Machines) SignOut(ctx context.Context, _ *pb.SignOutRequest) (*pb.Empty,
 		return nil, pb.Error(api.Errorf(api.CodeInvalid,
 			"only browsers sign out; to forget a rack, run: slipway context remove NAME"))
 	}
-	_, err := s.Propose(ctx, s.Request(ctx, ""), "pass", passes.EndPass{ID: pass})
+	_, err := s.Propose(ctx, s.Request(ctx, ""), "pass", state.EndPass{ID: pass})
 	return core.Done(err)
 }

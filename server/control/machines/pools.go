@@ -8,7 +8,6 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/api/pools"
-	"slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 )
@@ -104,7 +103,7 @@ func (s Machines) setTargets(ctx context.Context, req core.Request, pool api.Poo
 			return err
 		}
 	}
-	_, err := s.Propose(ctx, req, "targets", managed.SetTargets{Pool: pool, Groups: groups})
+	_, err := s.Propose(ctx, req, "targets", state.SetTargets{Pool: pool, Groups: groups})
 	return err
 }
 

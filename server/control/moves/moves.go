@@ -14,7 +14,6 @@ import (
 	"slipway/api/pb"
 	"slipway/manifest"
 	"slipway/manifest/tools"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 	"slipway/server/control/places"
@@ -39,7 +38,7 @@ type move struct {
 	now    *api.Release // the one that the app should run
 	kind   managed.Kind // of the database at AWS
 	toAWS  bool
-	held   *records.Resource
+	held   *state.ManagedResource
 	inRack *api.ServiceSpec // of the database in the rack; nil if the app runs without it
 }
 

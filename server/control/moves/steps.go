@@ -11,7 +11,6 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/control/releases"
 )
@@ -36,13 +35,13 @@ func (s Moves) create(ctx context.Context, m *move, r *pb.MoveResourceRequest) e
 	}
 	req := s.Request(ctx, r.GetRequestId())
 	id := managed.NewID(m.app.Name, m.Name, req.Ids.Uint64())
-	one := &records.Resource{Born: m.app.Created, Spare: true, Resource: managed.Resource{
+	one := &state.ManagedResource{Born: m.app.Created, Spare: true, Resource: managed.Resource{
 		App: m.app.Name, Name: m.Name, Type: m.kind.Type, Options: m.kind.WithDefaults(options),
 	}}
 	if one.Sealed, err = s.Secrets.SealManaged(id, releases.NewPassword()); err != nil {
 		return err
 	}
-	_, err = s.Propose(ctx, req, "move", records.MoveResource{ID: id, To: managed.Creating, New: one})
+	_, err = s.Propose(ctx, req, "move", state.MoveResource{ID: id, To: managed.Creating, New: one})
 	return err
 }
 

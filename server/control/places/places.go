@@ -8,7 +8,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -60,7 +59,7 @@ func Check(v *state.View, r *api.Release, moves api.ResourceName) error {
 	}
 	c, ok := v.Cloud()
 	if !ok {
-		c = &records.Cloud{}
+		c = &state.Cloud{}
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Managed)) {
 		if name == moves {
@@ -90,7 +89,7 @@ func Check(v *state.View, r *api.Release, moves api.ResourceName) error {
 }
 
 // held returns the data that AWS has for a resource that a release runs in the rack; nil if there are none.
-func held(c *records.Cloud, a *api.App, spec *api.ServiceSpec) *records.Resource {
+func held(c *state.Cloud, a *api.App, spec *api.ServiceSpec) *state.ManagedResource {
 	if spec.Resource == "" || len(spec.Volumes) == 0 {
 		return nil
 	}

@@ -9,7 +9,6 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 	"slipway/server/control/core"
 )
@@ -48,7 +47,7 @@ func (s Releases) readReferences(ctx context.Context, r *pb.SetEnvRequest, req c
 		if len(values) == known {
 			return false, nil
 		}
-		cmd := records.PutValues{App: a.Name, Born: a.Created, Was: was, Problem: problem}
+		cmd := state.PutValues{App: a.Name, Born: a.Created, Was: was, Problem: problem}
 		if cmd.Sealed, err = s.Secrets.SealValues(a.Name, values); err != nil {
 			return false, err
 		}
@@ -90,7 +89,7 @@ func (s Releases) readReference(ctx context.Context, v *state.View, a *api.App, 
 }
 
 // reaches reports whether the caller may see an app that has a value already.
-func (s Releases) reaches(ctx context.Context, v *state.View, c *records.Cloud, text string) bool {
+func (s Releases) reaches(ctx context.Context, v *state.View, c *state.Cloud, text string) bool {
 	for i := range c.Values {
 		held := &c.Values[i]
 		if a, ok := v.App(held.App); !ok || !a.Created.Equal(held.Born) || !s.Cfg.Callers.Visible(ctx, a.Name) {

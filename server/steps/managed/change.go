@@ -8,7 +8,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -17,11 +16,11 @@ func (a Act) Answered(accepted bool, problem string) (commands []state.Command) 
 	switch {
 	case a.Call == Change && accepted:
 		commands = append(commands,
-			records.MoveResource{ID: a.ID, From: managed.Changing, To: managed.Changing, Options: a.Changes})
+			state.MoveResource{ID: a.ID, From: managed.Changing, To: managed.Changing, Options: a.Changes})
 	case a.Call == Change && problem != "":
 		problem = "not changed to " + managed.Describe(a.Changes) + ": " + problem
 	}
-	return append(commands, records.NoteResource{ID: a.ID, Accepted: accepted, Problem: problem})
+	return append(commands, state.NoteResource{ID: a.ID, Accepted: accepted, Problem: problem})
 }
 
 // Unmet lists what the release in force wants of the resources of an app, and AWS has not accepted.
@@ -50,14 +49,14 @@ func activeSince(v *state.View, a *api.App) time.Time {
 }
 
 // differs returns the options that have changed in the manifest since AWS has accepted them.
-func (w want) differs(r *records.Resource) map[string]string {
+func (w want) differs(r *state.ManagedResource) map[string]string {
 	changes, _ := w.kind.Changes(w.options, r.Options)
 	return changes
 }
 
 // present returns the options that AWS has accepted. Only the version and the storage are those that it has now,
 // because they only grow. Whatever else somebody has changed there stays.
-func present(r *records.Resource, t Thing) map[string]string {
+func present(r *state.ManagedResource, t Thing) map[string]string {
 	options := map[string]string{}
 	maps.Copy(options, r.Options)
 	for _, name := range []string{"version", "storage"} {
@@ -70,7 +69,7 @@ func present(r *records.Resource, t Thing) map[string]string {
 
 // plan sorts what has changed in the manifest. AWS is to be asked for send. It has the others already, or has gone
 // beyond them, so the record gets its values: those in has.
-func (w want) plan(r *records.Resource, t Thing) (send, has map[string]string) {
+func (w want) plan(r *state.ManagedResource, t Thing) (send, has map[string]string) {
 	differs, _ := w.kind.Changes(w.options, present(r, t))
 	maps.Copy(differs, w.differs(r))
 	send, _ = w.kind.Changes(differs, t.Options)
@@ -84,32 +83,32 @@ func (w want) plan(r *records.Resource, t Thing) (send, has map[string]string) {
 }
 
 // change asks AWS for what has changed in the manifest, as far as it takes changes now.
-func (s *step) change(r *records.Resource, t Thing, w want) {
+func (s *step) change(r *state.ManagedResource, t Thing, w want) {
 	send, has := w.plan(r, t)
 	maps.DeleteFunc(send, func(name, _ string) bool { return !t.Usable && (!t.Full || name != "storage") })
 	switch {
 	case len(send) > 0:
-		s.add(r, managed.Changing, Act{Call: Change, Changes: send}, records.MoveResource{Options: has})
+		s.add(r, managed.Changing, Act{Call: Change, Changes: send}, state.MoveResource{Options: has})
 	case len(has) > 0:
-		s.move(r, managed.Changing, "", records.MoveResource{Options: has})
+		s.move(r, managed.Changing, "", state.MoveResource{Options: has})
 	case r.Phase == managed.Changing:
-		s.move(r, managed.Ready, "", records.MoveResource{})
+		s.move(r, managed.Ready, "", state.MoveResource{})
 	}
 }
 
 // changing moves a resource on that AWS was asked to change.
-func (s *step) changing(r *records.Resource, t Thing, l *List, settled bool) {
+func (s *step) changing(r *state.ManagedResource, t Thing, l *List, settled bool) {
 	w, inForce := s.inForce(r)
 	send, _ := w.plan(r, t)
 	switch {
 	case r.Accepted && (t.Usable || t.Full) && l.Began.After(r.Asked):
-		s.move(r, managed.Ready, "", records.MoveResource{})
+		s.move(r, managed.Ready, "", state.MoveResource{})
 	case r.Accepted && t.Failed:
 		s.note(r, t.State, failure(r, t))
 	case r.Accepted:
 		s.note(r, t.State, "")
 	case !inForce || len(send) == 0 || w.since.After(r.Since): // a new release begins anew, without the old refusal
-		s.move(r, managed.Ready, "", records.MoveResource{})
+		s.move(r, managed.Ready, "", state.MoveResource{})
 	case settled:
 		s.change(r, t, w)
 	default:
@@ -118,7 +117,7 @@ func (s *step) changing(r *records.Resource, t Thing, l *List, settled bool) {
 }
 
 // inForce returns what the release in force wants of a resource.
-func (s *step) inForce(r *records.Resource) (want, bool) {
+func (s *step) inForce(r *state.ManagedResource) (want, bool) {
 	for _, w := range s.wants {
 		if w.active && s.cloud.Find(w.app, w.name) == r && w.kind.Type == r.Type {
 			return w, true
@@ -128,7 +127,7 @@ func (s *step) inForce(r *records.Resource) (want, bool) {
 }
 
 // stuck says which wishes of the release in force AWS cannot fulfil, or not now.
-func (s *step) stuck(r *records.Resource, t Thing) string {
+func (s *step) stuck(r *state.ManagedResource, t Thing) string {
 	w, _ := s.inForce(r)
 	_, stuck := w.kind.Changes(w.options, present(r, t))
 	if send, _ := w.plan(r, t); len(send) > 0 && !t.Usable {

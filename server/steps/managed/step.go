@@ -11,7 +11,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -73,7 +72,7 @@ type Act struct {
 // step is the state of one decision.
 type step struct {
 	Input
-	cloud *records.Cloud
+	cloud *state.Cloud
 	wants []want
 	acts  []Act
 }
@@ -140,7 +139,7 @@ func (s *step) want(w want) {
 		}
 	case r.Spare && w.active:
 		s.acts = append(s.acts, Act{ID: r.ID,
-			Command: records.NoteResource{ID: r.ID, State: r.State, Problem: r.Problem, Used: true}})
+			Command: state.NoteResource{ID: r.ID, State: r.State, Problem: r.Problem, Used: true}})
 	case r.Phase == managed.Ready && w.active && r.Type == w.kind.Type:
 		if t, listed := s.thing(r); listed && s.list(r).Began.After(w.since) {
 			s.change(r, t, w)
@@ -157,7 +156,7 @@ func (s *step) create(w want) {
 	case l == nil: // the record shows the problem
 		l, call = &List{}, ""
 	}
-	one := &records.Resource{Born: w.app.Created, Resource: managed.Resource{
+	one := &state.ManagedResource{Born: w.app.Created, Resource: managed.Resource{
 		App: w.app.Name, Name: w.name, Type: w.kind.Type, Options: w.kind.WithDefaults(w.options),
 	}}
 	id := managed.NewID(w.app.Name, w.name, s.IDs.Uint64())
@@ -167,7 +166,7 @@ func (s *step) create(w want) {
 		}
 	}
 	s.acts = append(s.acts, Act{ID: id, Call: call,
-		Command: records.MoveResource{ID: id, To: managed.Creating, Asks: call != "", New: one}})
+		Command: state.MoveResource{ID: id, To: managed.Creating, Asks: call != "", New: one}})
 }
 
 // Missing returns the services of AWS that releases want something new or different of.
@@ -187,25 +186,25 @@ func Missing(v *state.View) (services []managed.Service) {
 
 // creates reports whether an act creates a wanted resource.
 func (a Act) creates(w want) bool {
-	m, ok := a.Command.(records.MoveResource)
+	m, ok := a.Command.(state.MoveResource)
 	return ok && m.New != nil && m.New.App == w.app.Name && m.New.Name == w.name
 }
 
 // thing returns a resource as AWS lists it. listed is false if it does not, or if its list is not known.
-func (s *step) thing(r *records.Resource) (t Thing, listed bool) {
+func (s *step) thing(r *state.ManagedResource) (t Thing, listed bool) {
 	if l := s.list(r); l != nil {
 		t, listed = l.Things[r.ID]
 	}
 	return t, listed
 }
 
-func (s *step) list(r *records.Resource) *List {
+func (s *step) list(r *state.ManagedResource) *List {
 	k, _ := managed.KindOf(r.Type, "")
 	return s.Lists[k.Service]
 }
 
 // look moves a resource on by what AWS says about it.
-func (s *step) look(r *records.Resource) {
+func (s *step) look(r *state.ManagedResource) {
 	l := s.list(r)
 	if l == nil || !l.Began.After(r.Since) {
 		return
@@ -219,16 +218,16 @@ func (s *step) look(r *records.Resource) {
 	case r.Phase == managed.Deleting:
 		s.end(r, t, listed, settled)
 	case r.Phase == managed.Creating && r.Asked.IsZero() && r.Spare: // no release asks for it yet
-		s.move(r, managed.Creating, Create, records.MoveResource{})
+		s.move(r, managed.Creating, Create, state.MoveResource{})
 	case r.Phase == managed.Creating && r.Asked.IsZero(): // AWS can be asked again
-		s.move(r, managed.Gone, "", records.MoveResource{})
+		s.move(r, managed.Gone, "", state.MoveResource{})
 	case r.Phase == managed.Creating && !r.Accepted && settled, r.Phase == managed.Creating && !listed && settled:
 		// The same one, so that there are never two. Its options may have been corrected.
-		s.move(r, managed.Creating, Create, records.MoveResource{Options: s.wishes(r)})
+		s.move(r, managed.Creating, Create, state.MoveResource{Options: s.wishes(r)})
 	case r.Phase == managed.Creating && !listed:
 	case !listed:
 		if l.Began.Sub(r.Since) >= askAgain {
-			s.note(r, records.Lost, fmt.Sprintf(
+			s.note(r, state.ManagedLost, fmt.Sprintf(
 				"somebody has deleted it at AWS; to get a new, empty one run: slipway resources delete %s -a %s", r.Name, r.App))
 		}
 	case r.Phase == managed.Changing:
@@ -236,7 +235,7 @@ func (s *step) look(r *records.Resource) {
 	case t.Failed:
 		s.note(r, t.State, failure(r, t))
 	case r.Phase == managed.Creating && t.Usable && t.Address != "" && r.Accepted:
-		s.move(r, managed.Ready, "", records.MoveResource{Address: t.Address})
+		s.move(r, managed.Ready, "", state.MoveResource{Address: t.Address})
 	case r.Phase == managed.Ready:
 		s.note(r, t.State, cmp.Or(drift(r, t), s.stuck(r, t)))
 	default: // whatever was the reply, AWS has it
@@ -245,7 +244,7 @@ func (s *step) look(r *records.Resource) {
 }
 
 // failure says what to do about a resource that does not work.
-func failure(r *records.Resource, t Thing) string {
+func failure(r *state.ManagedResource, t Thing) string {
 	if size, err := strconv.Atoi(t.Options["storage"]); err == nil && t.Full {
 		return fmt.Sprintf("its storage of %d GB is full; write storage: %d or more in its options in the manifest, and deploy",
 			size, (11*size+9)/10) // AWS adds no less than a tenth
@@ -255,19 +254,19 @@ func failure(r *records.Resource, t Thing) string {
 
 // end deletes a resource, and forgets it when AWS has not listed it for long enough: a call to create it may have been
 // under way.
-func (s *step) end(r *records.Resource, t Thing, listed, settled bool) {
+func (s *step) end(r *state.ManagedResource, t Thing, listed, settled bool) {
 	switch {
 	case r.Asked.IsZero() || listed && settled && t.State != "deleting":
-		s.move(r, managed.Deleting, Delete, records.MoveResource{})
+		s.move(r, managed.Deleting, Delete, state.MoveResource{})
 	case !listed && settled:
-		s.move(r, managed.Gone, "", records.MoveResource{})
+		s.move(r, managed.Gone, "", state.MoveResource{})
 	case listed:
 		s.note(r, t.State, r.Problem)
 	}
 }
 
 // drift says what is not as the rack has asked for. It is only told, because somebody may have had a reason.
-func drift(r *records.Resource, t Thing) string {
+func drift(r *state.ManagedResource, t Thing) string {
 	var differs []string
 	for _, name := range slices.Sorted(maps.Keys(t.Options)) {
 		want, is := r.Options[name], t.Options[name]
@@ -285,7 +284,7 @@ func drift(r *records.Resource, t Thing) string {
 }
 
 // wishes returns the options for a resource that does not exist yet: those of the release that is being deployed.
-func (s *step) wishes(r *records.Resource) (options map[string]string) {
+func (s *step) wishes(r *state.ManagedResource) (options map[string]string) {
 	for _, w := range s.wants {
 		if s.cloud.Find(w.app, w.name) == r && w.kind.Type == r.Type {
 			options = w.kind.WithDefaults(w.options)
@@ -295,19 +294,19 @@ func (s *step) wishes(r *records.Resource) (options map[string]string) {
 }
 
 // note records what AWS says, if that is new.
-func (s *step) note(r *records.Resource, word, problem string) {
+func (s *step) note(r *state.ManagedResource, word, problem string) {
 	if r.State != word || r.Problem != problem {
-		s.acts = append(s.acts, Act{ID: r.ID, Command: records.NoteResource{ID: r.ID, State: word, Problem: problem}})
+		s.acts = append(s.acts, Act{ID: r.ID, Command: state.NoteResource{ID: r.ID, State: word, Problem: problem}})
 	}
 }
 
 // move adds an act. m has what else changes.
-func (s *step) move(r *records.Resource, to managed.Phase, call Call, m records.MoveResource) {
+func (s *step) move(r *state.ManagedResource, to managed.Phase, call Call, m state.MoveResource) {
 	s.add(r, to, Act{Call: call}, m)
 }
 
 // add completes an act and adds it, unless the resource has one.
-func (s *step) add(r *records.Resource, to managed.Phase, act Act, m records.MoveResource) {
+func (s *step) add(r *state.ManagedResource, to managed.Phase, act Act, m state.MoveResource) {
 	if slices.ContainsFunc(s.acts, func(a Act) bool { return a.ID == r.ID }) {
 		return // one after the other
 	}

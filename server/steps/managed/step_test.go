@@ -10,7 +10,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	records "slipway/raftstore/managed"
 	"slipway/raftstore/state"
 )
 
@@ -55,7 +54,7 @@ func (p *play) release(args []datadriven.CmdArg, ends bool) {
 }
 
 // record returns the resource with a name.
-func (p *play) record(name string) *records.Resource {
+func (p *play) record(name string) *state.ManagedResource {
 	p.t.Helper()
 	c, _ := p.state.View().Cloud()
 	for i := range c.Resources {
@@ -142,7 +141,7 @@ func TestChanges(t *testing.T) { playFile(t, "testdata/changes.txt") }
 
 func playFile(t *testing.T, file string) {
 	p := &play{t: t, state: state.New(), now: time.Unix(1e9, 0), things: map[string]Thing{}, ids: api.NewIDs(1)}
-	p.apply(records.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
+	p.apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
 	p.apply(state.CreateApp{App: api.App{Name: "shop"}})
 	datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
 		p.t = t
@@ -155,7 +154,7 @@ func playFile(t *testing.T, file string) {
 			p.refusal = d.Input
 		case "merged": // as older servers ask for a change: the record has the options before AWS agrees
 			r := p.record(d.CmdArgs[0].Key)
-			m := records.MoveResource{ID: r.ID, From: r.Phase, To: managed.Changing, Asks: true, Options: map[string]string{}}
+			m := state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Changing, Asks: true, Options: map[string]string{}}
 			for _, a := range d.CmdArgs[1:] {
 				m.Options[a.Key] = a.Vals[0]
 			}
@@ -164,11 +163,11 @@ func playFile(t *testing.T, file string) {
 			p.aws(d.CmdArgs)
 		case "forget": // as if the rack was restored from an old backup
 			r := p.record(d.CmdArgs[0].Key)
-			p.apply(records.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting})
-			p.apply(records.MoveResource{ID: r.ID, From: managed.Deleting, To: managed.Gone})
+			p.apply(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting})
+			p.apply(state.MoveResource{ID: r.ID, From: managed.Deleting, To: managed.Gone})
 		case "delete":
 			r := p.record(d.CmdArgs[0].Key)
-			p.apply(records.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting, Snapshot: r.ID + "-final"})
+			p.apply(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting, Snapshot: r.ID + "-final"})
 		case "pass", "lose":
 			after, err := time.ParseDuration(d.CmdArgs[0].Key)
 			if err != nil {
@@ -186,10 +185,10 @@ func playFile(t *testing.T, file string) {
 // release with it is in force.
 func TestSpare(t *testing.T) {
 	p := &play{t: t, state: state.New(), now: time.Unix(1e9, 0), things: map[string]Thing{}, ids: api.NewIDs(1)}
-	p.apply(records.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
+	p.apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
 	p.apply(state.CreateApp{App: api.App{Name: "shop"}})
 	a, _ := p.state.View().App("shop")
-	one := records.MoveResource{ID: "slipway-shop-db-one", To: managed.Creating, New: &records.Resource{
+	one := state.MoveResource{ID: "slipway-shop-db-one", To: managed.Creating, New: &state.ManagedResource{
 		Born: a.Created, Spare: true, Resource: managed.Resource{App: "shop", Name: "db", Type: "rds-postgres"}}}
 	p.apply(one)
 	if got := p.pass(time.Minute, false); !strings.HasPrefix(got, "AWS is asked to create slipway-shop-db-one\n") {

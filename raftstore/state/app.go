@@ -1,0 +1,97 @@
+package state
+
+import (
+	"iter"
+	"slices"
+
+	"slipway/api"
+)
+
+// CreateApp fails with CodeConflict when the name is taken.
+type CreateApp struct{ App api.App }
+
+// DeleteApp marks the app as deleted. Its processes stop, and then Reap removes it.
+type DeleteApp struct{ App api.AppName }
+
+// Type names of the commands in the log.
+func (CreateApp) Type() string { return "create_app" }
+func (DeleteApp) Type() string { return "delete_app" }
+
+// App returns an app.
+func (v *View) App(name api.AppName) (*api.App, bool) { return v.apps.Get(string(name)) }
+
+// Apps iterates over all apps.
+func (v *View) Apps() iter.Seq[*api.App] { return v.apps.Values("") }
+
+// AppNames returns the names of all apps.
+func (v *View) AppNames() []string { return v.apps.Keys() }
+
+// saveApp stores an app.
+func (c *change) saveApp(a api.App) {
+	put(c, &c.apps, string(a.Name), &a)
+	c.changes.MarkApp(a.Name)
+}
+
+// eraseApp removes an app and its routes.
+func (c *change) eraseApp(app api.AppName) {
+	if len(c.Routes(app)) > 0 {
+		c.routesVersion = c.index
+	}
+	drop(c, &c.routes, string(app))
+	drop(c, &c.apps, string(app))
+	c.changes.MarkApp(app)
+	c.changes.MarkRoutes(app)
+}
+
+// app returns a copy of an app, which the caller may change.
+func (c *change) app(name api.AppName) (api.App, *api.Error) {
+	if a, ok := c.App(name); ok {
+		return *a, nil
+	}
+	return api.App{}, api.NotFound("app", string(name), c.AppNames())
+}
+
+func (c *change) createApp(cmd CreateApp) *api.Error {
+	if _, ok := c.App(cmd.App.Name); ok {
+		return api.Errorf(api.CodeConflict, "app %q exists already", cmd.App.Name)
+	}
+	if err := c.CheckAddresses(cmd.App.Name); err != nil {
+		return err
+	}
+	a := cmd.App
+	a.Created, a.NextRelease, a.Volumes = c.at, 1, c.volumeDirFor(a.Name)
+	c.saveApp(a)
+	c.bindNewApp(&a)
+	c.event("app.created", a.Name, string(a.Name), "")
+	return nil
+}
+
+func (c *change) deleteApp(cmd DeleteApp) *api.Error {
+	a, err := c.app(cmd.App)
+	if err != nil {
+		return err
+	}
+	if a.Locked {
+		return api.Errorf(api.CodeConflict, "app %q is locked; unlock it first: slipway apps unlock -a %s", a.Name, a.Name)
+	}
+	a.Deleting = true
+	c.saveApp(a)
+	for _, d := range slices.Collect(c.DeploymentsOpen()) {
+		if d.App == a.Name {
+			end := *d
+			end.Status, end.Ended, end.Cause = api.DeployCancelled, c.at, "the app was deleted"
+			c.saveDeployment(end)
+		}
+	}
+	for _, s := range slices.Collect(c.Services(a.Name)) {
+		gone := *s
+		gone.Want = nil
+		c.saveService(gone)
+	}
+	for _, t := range slices.Collect(c.Timers(a.Name)) {
+		c.eraseTimer(t)
+	}
+	c.settleApp(a.Name)
+	c.event("app.deleted", a.Name, string(a.Name), "")
+	return nil
+}

@@ -1,0 +1,131 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"slipway/api"
+)
+
+// BackupStore is the bucket outside the rack that gets every backup. The secret key is encrypted with the servers'
+// keyring.
+type BackupStore struct {
+	Endpoint  string // a URL
+	Bucket    string
+	Region    string
+	AccessKey string
+	Sealed    []byte
+	Changed   time.Time // set by Apply
+}
+
+// Info returns the store without its secret key, for callers.
+func (s *BackupStore) Info() api.BackupStore {
+	return api.BackupStore{Endpoint: s.Endpoint, Bucket: s.Bucket, Region: s.Region,
+		AccessKey: s.AccessKey, Changed: s.Changed}
+}
+
+// URL returns the URL of the bucket.
+func (s *BackupStore) URL() string {
+	info := s.Info()
+	return info.URL()
+}
+
+// Leftover is a backup that the rack has deleted and that is still in the bucket.
+type Leftover struct {
+	Store string // URL of the bucket
+	Name  string
+}
+
+// Commands about the bucket.
+type (
+	// PutBackupStore sets the bucket and replaces the previous one.
+	PutBackupStore struct{ Store BackupStore }
+	// RemoveBackupStore makes the rack keep new backups only on its own disks. The bucket keeps what it has.
+	RemoveBackupStore struct{}
+	// StoreBackup records that a backup, given by its name in a bucket, was uploaded, or why it was not.
+	StoreBackup struct{ Name, Elsewhere, Problem string }
+	// DropLeftovers records which backups, by name, were deleted from the bucket.
+	DropLeftovers struct{ Names []string }
+)
+
+// Type names of the commands in the log.
+func (PutBackupStore) Type() string    { return "put_backup_store" }
+func (RemoveBackupStore) Type() string { return "remove_backup_store" }
+func (StoreBackup) Type() string       { return "store_backup" }
+func (DropLeftovers) Type() string     { return "drop_leftovers" }
+
+// theStore is the key of the only record in its table.
+const theStore = "store"
+
+// BackupStore returns the bucket that gets every backup.
+func (v *View) BackupStore() (*BackupStore, bool) { return v.backupStore.Get(theStore) }
+
+// Leftovers iterates over the backups that have to be deleted from a bucket.
+func (v *View) Leftovers() iter.Seq[*Leftover] { return v.leftovers.Values("") }
+
+func (c *change) saveBackupStore(s BackupStore) { put(c, &c.backupStore, theStore, &s) }
+
+func (c *change) eraseBackupStore() { drop(c, &c.backupStore, theStore) }
+
+func (c *change) saveLeftover(l Leftover) { put(c, &c.leftovers, l.Name, &l) }
+
+func (c *change) eraseLeftover(name string) { drop(c, &c.leftovers, name) }
+
+// putBackupStore sets the bucket that gets every backup.
+func (c *change) putBackupStore(s BackupStore) *api.Error {
+	if s.Endpoint == "" || s.Bucket == "" || s.AccessKey == "" || len(s.Sealed) == 0 {
+		return api.Errorf(api.CodeInvalid, "a bucket for backups needs an endpoint, a name and keys")
+	}
+	s.Changed = c.at
+	c.saveBackupStore(s)
+	c.event("backups.store", "", s.URL(), "gets every backup from now on")
+	return nil
+}
+
+// removeBackupStore makes the rack keep new backups only on its own disks.
+func (c *change) removeBackupStore() *api.Error {
+	s, ok := c.BackupStore()
+	if !ok {
+		return api.Errorf(api.CodeNotFound, "the rack has no bucket for backups; set one with: slipway rack bucket set")
+	}
+	c.eraseBackupStore()
+	c.event("backups.store", "", s.URL(), "gets no backups any more")
+	return nil
+}
+
+// storeBackup records that a backup was uploaded, or why it was not.
+func (c *change) storeBackup(cmd StoreBackup) *api.Error {
+	old, ok := c.Backup(cmd.Name)
+	switch {
+	case !ok && cmd.Elsewhere != "": // it was deleted during the upload
+		c.saveLeftover(Leftover{Store: cmd.Elsewhere, Name: cmd.Name})
+		return nil
+	case !ok:
+		return api.NotFound("backup", cmd.Name, nil)
+	}
+	b := *old
+	b.Elsewhere, b.StoreProblem = cmd.Elsewhere, cmd.Problem
+	c.saveBackup(b)
+	switch {
+	case b.Elsewhere != "":
+		c.event("backup.stored", b.App, string(b.Resource), string(b.ID)+" in "+b.Elsewhere)
+	case b.StoreProblem != old.StoreProblem:
+		c.event("backup.unstored", b.App, string(b.Resource), string(b.ID)+": "+b.StoreProblem)
+	}
+	return nil
+}
+
+// leaveInBucket records that a bucket still has a backup that the rack deletes.
+func (c *change) leaveInBucket(b *api.Backup) {
+	if b.Elsewhere != "" {
+		c.saveLeftover(Leftover{Store: b.Elsewhere, Name: BackupName(b)})
+	}
+}
+
+// dropLeftovers records which backups, by name, were deleted from the bucket.
+func (c *change) dropLeftovers(names []string) *api.Error {
+	for _, name := range names {
+		c.eraseLeftover(name)
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package state
+
+import (
+	"iter"
+
+	"slipway/api"
+	"slipway/raftstore/state/table"
+)
+
+// CreateBuild stores a build in status created.
+type CreateBuild struct{ Build api.Build }
+
+// StartBuild records that a build runs, and in which process.
+type StartBuild struct {
+	Build   api.BuildID
+	Process api.ProcessID
+	// Platform is the platform that the build is for; "" for any.
+	Platform string `json:",omitempty" since:"4"`
+}
+
+// EndBuild completes or fails a build. On success it stores the release made from it. Base is the same as in
+// CreateRelease.
+type EndBuild struct {
+	Build   api.BuildID
+	Images  map[api.ServiceName]api.Image
+	Failure string
+	Release *api.Release   // nil when it failed
+	Base    *api.ReleaseID `json:",omitempty"`
+	// Deployment promotes the release at once; nil leaves that to the user.
+	Deployment *api.Deployment
+}
+
+// Type names of the commands in the log.
+func (CreateBuild) Type() string { return "create_build" }
+func (StartBuild) Type() string  { return "start_build" }
+func (EndBuild) Type() string    { return "end_build" }
+
+// Build returns a build.
+func (v *View) Build(id api.BuildID) (*api.Build, bool) { return v.builds.Get(string(id)) }
+
+// Builds iterates over the builds of an app, newest first.
+func (v *View) Builds(app api.AppName) iter.Seq[*api.Build] {
+	return v.buildsOf.Values(string(app) + "\x00")
+}
+
+// BuildsOpen iterates over the builds that have not ended.
+func (v *View) BuildsOpen() iter.Seq[*api.Build] { return table.Joined(v.buildsOpen, "", v.builds) }
+
+// saveBuild stores a build.
+func (c *change) saveBuild(b api.Build) {
+	put(c, &c.builds, string(b.ID), &b)
+	put(c, &c.buildsOf, newestFirst(b.App, b.Created, string(b.ID)), &b)
+	set(c, &c.buildsOpen, !b.Status.Ended(), string(b.ID), string(b.ID))
+	c.changes.build(b.ID)
+}
+
+// eraseBuild removes a build.
+func (c *change) eraseBuild(b *api.Build) {
+	drop(c, &c.builds, string(b.ID))
+	drop(c, &c.buildsOf, newestFirst(b.App, b.Created, string(b.ID)))
+	drop(c, &c.buildsOpen, string(b.ID))
+}
+
+func (c *change) createBuild(cmd CreateBuild) *api.Error {
+	a, err := c.app(cmd.Build.App)
+	if err != nil {
+		return err
+	}
+	if a.Deleting {
+		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
+	}
+	if _, ok := c.Build(cmd.Build.ID); ok {
+		return api.Errorf(api.CodeConflict, "build %s exists already", cmd.Build.ID)
+	}
+	b := cmd.Build
+	b.Status, b.Created = api.BuildCreated, c.at
+	if b.Imported() {
+		b.Started = c.at
+	}
+	c.saveBuild(b)
+	c.event("build.created", b.App, string(b.ID), b.Description)
+	return nil
+}
+
+// openBuild returns a copy of a build that has not ended, which the caller may change.
+func (c *change) openBuild(id api.BuildID) (api.Build, *api.Error) {
+	b, ok := c.Build(id)
+	if !ok {
+		return api.Build{}, api.NotFound("build", string(id), nil)
+	}
+	if b.Status.Ended() {
+		return api.Build{}, api.Errorf(api.CodeConflict, "build %s has ended: %s", id, b.Status)
+	}
+	return *b, nil
+}
+
+func (c *change) startBuild(cmd StartBuild) *api.Error {
+	b, err := c.openBuild(cmd.Build)
+	if err != nil {
+		return err
+	}
+	b.Status, b.Process, b.Platform, b.Started = api.BuildRunning, cmd.Process, cmd.Platform, c.at
+	c.saveBuild(b)
+	c.event("build.started", b.App, string(b.ID), "")
+	return nil
+}
+
+func (c *change) endBuild(cmd EndBuild) *api.Error {
+	b, err := c.openBuild(cmd.Build)
+	if err != nil {
+		return err
+	}
+	if cmd.Release != nil && cmd.Deployment != nil {
+		if err := c.CheckHosts(b.App, cmd.Release.Services); err != nil { // another app took the name meanwhile
+			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, err.Message
+		}
+	}
+	b.Ended, b.Images, b.Failure = c.at, cmd.Images, cmd.Failure
+	b.Status = api.BuildFailed
+	if cmd.Release != nil {
+		if err := c.createRelease(CreateRelease{Release: *cmd.Release, Base: cmd.Base}); err != nil {
+			return err
+		}
+		b.Status, b.Release = api.BuildComplete, cmd.Release.ID
+	}
+	if cmd.Release != nil && cmd.Deployment != nil {
+		if err := c.createDeployment(CreateDeployment{Deployment: *cmd.Deployment}); err != nil {
+			return err
+		}
+		b.Deployment = cmd.Deployment.ID
+	}
+	c.saveBuild(b)
+	c.event("build."+string(b.Status), b.App, string(b.ID), b.Failure)
+	return nil
+}

@@ -1,0 +1,177 @@
+package state
+
+import (
+	"iter"
+
+	"slipway/api"
+	"slipway/raftstore/state/table"
+)
+
+// CreateDeployment promotes a release, and supersedes a deployment that has not ended. Apply sets Previous. Active
+// is the app's active release as the proposer saw it. If another one is active now, the command is refused. A nil
+// Active skips this check.
+type CreateDeployment struct {
+	Deployment api.Deployment
+	Active     *api.ReleaseID `json:",omitempty"`
+	// AtOnce moves all clients without a canary, as when a user goes back to an old release.
+	AtOnce bool `json:",omitempty" since:"6"`
+}
+
+// CancelDeployment asks the rollout to roll back.
+type CancelDeployment struct{ App api.AppName }
+
+// UpdateDeployment stores the progress of a deployment. One that has ended cannot change. When one succeeds, its
+// release becomes the active release of the app.
+type UpdateDeployment struct{ Deployment api.Deployment }
+
+// Type names of the commands in the log.
+func (CreateDeployment) Type() string { return "create_deployment" }
+func (CancelDeployment) Type() string { return "cancel_deployment" }
+func (UpdateDeployment) Type() string { return "update_deployment" }
+
+// Deployment returns a deployment.
+func (v *View) Deployment(id api.DeploymentID) (*api.Deployment, bool) {
+	return v.deployments.Get(string(id))
+}
+
+// Deployments iterates over the deployments of an app, newest first.
+func (v *View) Deployments(app api.AppName) iter.Seq[*api.Deployment] {
+	return v.deploymentsOf.Values(string(app) + "\x00")
+}
+
+// DeploymentsOpen iterates over the deployments that have not ended.
+func (v *View) DeploymentsOpen() iter.Seq[*api.Deployment] {
+	return table.Joined(v.deploysOpen, "", v.deployments)
+}
+
+// saveDeployment stores a deployment.
+func (c *change) saveDeployment(d api.Deployment) {
+	put(c, &c.deployments, string(d.ID), &d)
+	put(c, &c.deploymentsOf, newestFirst(d.App, d.Created, string(d.ID)), &d)
+	set(c, &c.deploysOpen, !d.Status.Ended(), string(d.ID), string(d.ID))
+	c.changes.MarkApp(d.App)
+}
+
+// eraseDeployment removes a deployment.
+func (c *change) eraseDeployment(d *api.Deployment) {
+	drop(c, &c.deployments, string(d.ID))
+	drop(c, &c.deploymentsOf, newestFirst(d.App, d.Created, string(d.ID)))
+	drop(c, &c.deploysOpen, string(d.ID))
+}
+
+// createDeployment promotes a release. The newest promotion wins: it supersedes one that has not ended. A rollback
+// then returns to the release that was active before both.
+func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
+	d := cmd.Deployment
+	a, err := c.app(d.App)
+	if err != nil {
+		return err
+	}
+	if a.Deleting {
+		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
+	}
+	if cmd.Active != nil && *cmd.Active != a.Release {
+		return api.Errorf(api.CodeConflict,
+			"release %s became the active one of app %q meanwhile; look at it and try again: slipway releases -a %s",
+			a.Release, a.Name, a.Name)
+	}
+	r, ok := c.Release(d.Release)
+	if !ok || r.App != d.App {
+		var known []string
+		for r := range c.Releases(d.App) {
+			known = append(known, string(r.ID))
+		}
+		return api.NotFound("release", string(d.Release), known)
+	}
+	if len(r.Services) == 0 {
+		return api.Errorf(api.CodeInvalid, "release %s has no services; build the app first: slipway build -a %s", r.ID,
+			a.Name)
+	}
+	if _, ok := c.Deployment(d.ID); ok {
+		return api.Errorf(api.CodeConflict, "deployment %s exists already", d.ID)
+	}
+	if err := c.CheckHosts(a.Name, r.Services); err != nil {
+		return err
+	}
+	if err := c.checkPurged(&a, r.Services); err != nil {
+		return err
+	}
+	hosts := c.hostsIn(r.ID)
+	if old, ok := c.Deployment(a.Deployment); ok && !old.Status.Ended() {
+		hosts = c.hostsIn(r.ID, old.Release)
+		over := *old
+		over.Status, over.Ended = api.DeploySuperseded, c.at
+		over.Cause = "release " + string(d.Release) + " was promoted"
+		c.saveDeployment(over)
+		c.event("deployment.superseded", a.Name, string(over.ID), over.Cause)
+	}
+	d.Created, d.Status, d.Previous, d.Progress = c.at, api.DeployRunning, a.Release, c.at
+	if !cmd.AtOnce {
+		d.Canaries = beginCanary(r.Services)
+	}
+	a.Deployment = d.ID
+	c.saveApp(a)
+	c.saveDeployment(d)
+	for i := range r.Services {
+		k := api.ServiceKey{App: a.Name, Service: r.Services[i].Name}
+		if _, ok := c.Service(k); !ok {
+			c.saveService(api.Service{Key: k})
+		} else {
+			c.changes.MarkService(k)
+		}
+	}
+	c.settleHosts(hosts, a.Name)
+	c.event("deployment.started", a.Name, string(d.ID), "release "+string(d.Release))
+	return nil
+}
+
+func (c *change) cancelDeployment(cmd CancelDeployment) *api.Error {
+	a, err := c.app(cmd.App)
+	if err != nil {
+		return err
+	}
+	d, ok := c.Deployment(a.Deployment)
+	if !ok || d.Status.Ended() {
+		return api.Errorf(api.CodeConflict, "app %q has no deployment in progress", a.Name)
+	}
+	cancelled := *d
+	cancelled.Cancel = true
+	c.saveDeployment(cancelled)
+	c.event("deployment.cancel", a.Name, string(d.ID), "")
+	return nil
+}
+
+// updateDeployment stores the progress of a deployment, and keeps the fields that users own.
+func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
+	old, ok := c.Deployment(cmd.Deployment.ID)
+	if !ok {
+		return api.NotFound("deployment", string(cmd.Deployment.ID), nil)
+	}
+	if old.Status.Ended() {
+		return api.Errorf(api.CodeConflict, "deployment %s has ended: %s", old.ID, old.Status)
+	}
+	d := cmd.Deployment
+	d.App, d.Release, d.Previous, d.Author, d.Created = old.App, old.Release, old.Previous, old.Author, old.Created
+	d.Cancel, d.Canaries = d.Cancel || old.Cancel, old.Canaries
+	if d.Status.Ended() && d.Ended.IsZero() {
+		d.Ended = c.at
+	}
+	c.saveDeployment(d)
+	if d.Status == old.Status {
+		return nil
+	}
+	if d.Status == api.DeploySucceeded {
+		a, err := c.app(d.App)
+		if err != nil {
+			return err
+		}
+		c.settleTimers(a.Name, a.Release, d.Release)
+		a.Release = d.Release
+		c.saveApp(a)
+	}
+	if d.Status.Ended() {
+		c.settleHosts(c.hostsIn(d.Release, d.Previous), d.App)
+	}
+	c.event("deployment."+string(d.Status), d.App, string(d.ID), d.Cause)
+	return nil
+}

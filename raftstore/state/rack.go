@@ -1,0 +1,46 @@
+package state
+
+import (
+	"time"
+
+	"slipway/api"
+)
+
+// Rack has the settings of the rack.
+type Rack struct {
+	Name      string
+	ClusterID string
+	Domain    string // of the routes: <service>.<app>.<domain>
+	HTTPPort  int    // of the routers
+	HTTPSPort int
+	Created   time.Time
+	// Network is the address range of processes, with a /24 for each node; "" if nodes choose their own, as in a rack
+	// of one machine.
+	Network string
+}
+
+// ConfigureRack stores the rack's own settings.
+type ConfigureRack struct{ Rack Rack }
+
+// Type is the name of the command in the log.
+func (ConfigureRack) Type() string { return "configure_rack" }
+
+// Rack returns the settings of the rack.
+func (v *View) Rack() Rack { return v.rack }
+
+// configureRack stores the settings of the rack.
+func (c *change) configureRack(cmd ConfigureRack) *api.Error {
+	what := "rack.changed"
+	if c.Rack().ClusterID == "" {
+		what = "rack.created"
+	}
+	c.saveRack(cmd.Rack)
+	c.event(what, "", c.Rack().Name, "")
+	return nil
+}
+
+// saveRack stores the settings of the rack.
+func (c *change) saveRack(r Rack) {
+	c.rack = r
+	c.changes.All = true
+}

@@ -1,0 +1,33 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"slipway/api"
+)
+
+// Outcome is the result of a write with a request ID.
+type Outcome struct {
+	At    time.Time  `json:"at"`
+	Err   *api.Error `json:"err,omitempty"`
+	Value string     `json:"value,omitempty"`
+}
+
+// Requests iterates over the remembered request IDs and when they were applied.
+func (v *View) Requests() iter.Seq2[api.RequestID, time.Time] {
+	return func(yield func(api.RequestID, time.Time) bool) {
+		for k, o := range v.requests.All("") {
+			if !yield(api.RequestID(k), o.At) {
+				return
+			}
+		}
+	}
+}
+
+// Outcome returns the result of a write with a request ID.
+func (v *View) Outcome(id api.RequestID) (*Outcome, bool) { return v.requests.Get(string(id)) }
+
+func (c *change) saveOutcome(id api.RequestID, o Outcome) { put(c, &c.requests, string(id), &o) }
+
+func (c *change) eraseOutcome(id api.RequestID) { drop(c, &c.requests, string(id)) }

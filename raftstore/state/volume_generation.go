@@ -1,0 +1,186 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"slipway/api"
+)
+
+// The commands that change which generation of a volume is in use. Suffix makes the directory of a new generation
+// unique, also after the rack itself was restored to an earlier state.
+type (
+	// GiveUpVolume lets a service start without data that are lost. If their node is down or removed, it gets an empty
+	// generation on any node. If the node does not find some volumes, these begin anew, and the others stay.
+	GiveUpVolume struct {
+		App    api.AppName
+		Volume api.VolumeID
+		Suffix string
+	}
+	// RevertVolume puts an older generation back into use.
+	RevertVolume struct {
+		App        api.AppName
+		Volume     api.VolumeID
+		Generation int32
+	}
+	// DropGeneration deletes an older generation. A process for each of its OwnDirectories tells its node.
+	DropGeneration struct {
+		App        api.AppName
+		Volume     api.VolumeID
+		Generation int32
+		Processes  []api.ProcessID
+	}
+)
+
+// Type names of the commands in the log.
+func (GiveUpVolume) Type() string   { return "give_up_volume" }
+func (RevertVolume) Type() string   { return "revert_volume" }
+func (DropGeneration) Type() string { return "drop_generation" }
+
+// applyToVolumes handles the commands about volumes.
+func (c *change) applyToVolumes(cmd Command) *api.Error {
+	switch cmd := cmd.(type) {
+	case GiveUpVolume:
+		return c.giveUpVolume(cmd)
+	case RevertVolume:
+		return c.revertVolume(cmd)
+	case DropGeneration:
+		return c.dropGeneration(cmd)
+	case BeginRestore:
+		return c.beginRestore(cmd)
+	case FillVolume:
+		return c.fillVolume(cmd)
+	case EndRestore:
+		return c.endRestore(cmd)
+	}
+	return c.applyToCertificates(cmd)
+}
+
+// volume returns a copy of a record, which may be changed.
+func (c *change) volume(app api.AppName, id api.VolumeID) (api.VolumeRecord, *api.Error) {
+	r, ok := c.Volume(app, id)
+	if !ok || c.Format() < FormatVolumes {
+		return api.VolumeRecord{}, api.NotFoundSee("volume", string(id), nil, "slipway volumes -a "+string(app))
+	}
+	own := *r
+	own.Older = slices.Clone(r.Older)
+	if r.Restore != nil {
+		own.Restore = new(*r.Restore)
+	}
+	return own, nil
+}
+
+// idle returns an error while a restore of a volume is in progress.
+func idle(r *api.VolumeRecord) *api.Error {
+	if !r.Restoring() {
+		return nil
+	}
+	return api.Errorf(api.CodeConflict, "backup %s is being restored into %s; wait for that: slipway volumes -a %s",
+		r.Restore.Backup, r.Name(), r.App)
+}
+
+// nextGeneration returns a new generation of a record, without a node.
+func (c *change) nextGeneration(r *api.VolumeRecord, suffix string) api.Generation {
+	r.Generations++
+	return api.Generation{Number: r.Generations, Directory: string(r.App) + "@" + suffix, Created: c.at}
+}
+
+// use puts a generation into use, and keeps the one before for a day. The copies on that one stop. Those that have
+// ended are removed, so that their failures do not delay the next copy.
+func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
+	old := r.Current
+	for _, p := range slices.Collect(c.ProcessesOf(r.Key())) {
+		spec, ok := c.Spec(p.Release, p.Service)
+		switch {
+		case !ok || p.Kind != api.KindService || spec.Stateful() && p.Slot != r.Slot:
+		case old.Node != "" && p.Node != old.Node:
+		case p.Live():
+			c.retire(p, reason)
+		default:
+			c.eraseProcess(p)
+		}
+	}
+	if old.Node != "" {
+		old.Until = c.at.Add(api.KeptGeneration)
+		r.Older = slices.Insert(r.Older, 0, old)
+	}
+	g.Since, g.Until = c.At, time.Time{}
+	r.Current = g
+	c.saveVolume(*r)
+}
+
+func (c *change) giveUpVolume(cmd GiveUpVolume) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	if err := idle(&r); err != nil {
+		return err
+	}
+	loss := c.LossOf(&r)
+	if loss == nil {
+		return api.Errorf(api.CodeConflict,
+			"the data of %s are not lost, so nothing was given up; see: slipway volumes -a %s", r.Name(), r.App)
+	}
+	c.event("volume.abandoned", r.App, r.Name(), loss.Cause)
+	if n, ok := c.Node(r.Current.Node); !ok || n.Status == api.NodeDown {
+		c.use(&r, c.nextGeneration(&r, cmd.Suffix), "its volume was given up")
+		return nil
+	}
+	r.Current.Used, r.Current.Missing = nil, time.Time{}
+	c.saveVolume(r)
+	for _, p := range slices.Collect(c.ProcessesOf(r.Key())) {
+		if !p.Live() && p.Kind == api.KindService && strings.Contains(p.Observed.Message, api.VolumeMissing) {
+			c.eraseProcess(p) // or it would delay the next copy
+		}
+	}
+	return nil
+}
+
+func (c *change) revertVolume(cmd RevertVolume) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	if err := idle(&r); err != nil {
+		return err
+	}
+	i := slices.IndexFunc(r.Older, func(g api.Generation) bool { return g.Number == cmd.Generation && !g.Unfinished })
+	if i < 0 {
+		return api.Errorf(api.CodeNotFound, "%s has no older generation %d; see: slipway volumes -a %s", r.Name(),
+			cmd.Generation, r.App)
+	}
+	g := r.Older[i]
+	if n, ok := c.Node(g.Node); !ok || !n.Eligible() {
+		return api.Errorf(api.CodeConflict,
+			"generation %d of %s is on node %s, which takes no processes now; nothing was changed; see: slipway nodes",
+			g.Number, r.Name(), g.NodeName)
+	}
+	c.event("volume.reverted", r.App, r.Name(),
+		fmt.Sprintf("from generation %d to %d, on node %s", r.Current.Number, g.Number, g.NodeName))
+	r.Older = slices.Delete(r.Older, i, i+1)
+	c.use(&r, g, fmt.Sprintf("its volume went back to generation %d", g.Number))
+	return nil
+}
+
+func (c *change) dropGeneration(cmd DropGeneration) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(r.Older, func(g api.Generation) bool { return g.Number == cmd.Generation })
+	if i < 0 || c.at.Before(r.Older[i].Until) {
+		return api.Errorf(api.CodeConflict, "generation %d of %s is in use, kept, or gone", cmd.Generation, r.Name())
+	}
+	g := r.Older[i]
+	cause := fmt.Sprintf("generation %d of %s, on node %s", g.Number, r.Key(), g.NodeName)
+	if !c.purgeAll(cmd.Processes, c.OwnDirectories(&r, g), cause+", is not kept any more") {
+		return api.Errorf(api.CodeConflict, "%s has changed", cause)
+	}
+	r.Older = slices.Delete(r.Older, i, i+1)
+	c.saveVolume(r)
+	c.event("volume.expired", r.App, r.Name(), cause)
+	return nil
+}

@@ -1,0 +1,76 @@
+package state
+
+import (
+	"fmt"
+
+	"slipway/api"
+)
+
+// LossOf returns why the generation in use cannot be used; nil if it can.
+func (v *View) LossOf(r *api.VolumeRecord) *api.Loss {
+	g, l := r.Current, &api.Loss{}
+	n, known := v.Node(g.Node)
+	switch {
+	case g.Node == "":
+		return nil
+	case !known:
+		l.Cause = fmt.Sprintf("the data of %s were on node %s, which was removed", r.Name(), g.NodeName)
+		if gone, ok := v.Removal(g.Node); ok {
+			l.Since = gone.At
+		}
+	case n.Status == api.NodeDown:
+		l.Since, l.Cause = n.Since, fmt.Sprintf("the data of %s are on node %s, which is down", r.Name(), n.Name)
+		l.If, l.Next = "if it does not come back", []string{"slipway nodes remove " + string(n.ID)}
+	case !g.Missing.IsZero():
+		l.Since, l.Cause = g.Missing, fmt.Sprintf("the data of %s are missing on node %s, perhaps with a disk",
+			r.Name(), n.Name)
+		l.If = "if they are gone for good"
+	default:
+		return nil
+	}
+	if r.PerNode && (!known || n.Status == api.NodeDown) {
+		return nil // the other nodes have their own
+	}
+	if v.format < FormatVolumes {
+		l.Next = append(l.Next, "slipway rack upgrade --finish")
+	}
+	command, backup := v.wayBack(r)
+	l.Next, l.Backup = append(l.Next, command), backup
+	return l
+}
+
+// wayBack returns the command that lets a service run without its data, and what the rack has instead.
+func (v *View) wayBack(r *api.VolumeRecord) (command, backup string) {
+	a, _ := v.App(r.App)
+	_, deployed := v.Spec(v.TargetRelease(a), r.Service)
+	if b, usual := v.lastBackup(r.Key()); b != nil && deployed {
+		name := r.Name()
+		if !usual {
+			name += " " + string(b.ID)
+		}
+		return fmt.Sprintf("slipway resources restore %s -a %s", name, r.App),
+			"the last backup is from " + b.Created.UTC().Format("2006-01-02 15:04") + " UTC"
+	}
+	name := r.Name()
+	if len(v.VolumesOf(r.Key())) > 1 {
+		name = string(r.ID)
+	}
+	if backup = "there is no backup"; !deployed {
+		backup = "it is not in the manifest any more"
+	}
+	return fmt.Sprintf("slipway volumes give-up %s -a %s", name, r.App), backup
+}
+
+// lastBackup returns the newest backup that can be restored, a proved one if there is any; nil for none. usual means
+// that a restore takes it if no backup is named.
+func (v *View) lastBackup(k api.ServiceKey) (last *api.Backup, usual bool) {
+	for _, b := range v.Backups(k.App, k.Service) {
+		if b.Status == api.BackupProved && b.Before == "" {
+			return b, true
+		}
+		if last == nil && b.Status.Kept() {
+			last = b
+		}
+	}
+	return last, false
+}

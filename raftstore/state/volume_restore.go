@@ -1,0 +1,158 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"slipway/api"
+)
+
+// A restore has three steps. The data in use do not change before the last one, so it can fail at any point.
+type (
+	// BeginRestore adds a generation to the volume of a resource, to be filled from a backup. It returns the ID of the
+	// record. Suffix is as in GiveUpVolume.
+	BeginRestore struct {
+		Key    api.ServiceKey
+		Backup api.BackupID
+		Suffix string
+	}
+	// FillVolume creates the process that loads the backup. Its node becomes that of the generation.
+	FillVolume struct {
+		Volume     api.VolumeID
+		Generation int32
+		Process    api.Process
+	}
+	// EndRestore puts the generation into use. If Failure says why it must not be used, it is deleted instead.
+	EndRestore struct {
+		App        api.AppName
+		Volume     api.VolumeID
+		Generation int32
+		Failure    string
+	}
+)
+
+// Type names of the commands in the log.
+func (BeginRestore) Type() string { return "begin_restore" }
+func (FillVolume) Type() string   { return "fill_volume" }
+func (EndRestore) Type() string   { return "end_restore" }
+
+func (c *change) beginRestore(cmd BeginRestore) *api.Error {
+	a, err := c.app(cmd.Key.App)
+	if err != nil {
+		return err
+	}
+	spec, ok := c.Spec(c.TargetRelease(&a), cmd.Key.Service)
+	if !ok || spec.Resource == "" || a.Deleting {
+		return api.NotFound("database", string(cmd.Key.Service.Resource()), nil)
+	}
+	usable := func(b *api.Backup) bool { return b.ID == cmd.Backup && b.Status.Kept() }
+	if !slices.ContainsFunc(c.Backups(a.Name, ""), usable) {
+		return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway resources backups -a "+string(a.Name))
+	}
+	r := api.VolumeRecord{ // for a database that has never started
+		ID: api.VolumeID("V" + strings.ToUpper(cmd.Suffix)), App: a.Name, Service: spec.Name, Slot: 1,
+		Resource: spec.Resource, Generations: 1, Current: api.Generation{Number: 1, Directory: VolumeDir(&a), Created: c.at},
+	}
+	if known := c.VolumesOf(cmd.Key); len(known) > 0 {
+		r = *known[0]
+	}
+	if err := idle(&r); err != nil {
+		return err
+	}
+	into := c.nextGeneration(&r, cmd.Suffix)
+	into.Backup, into.Used = cmd.Backup, KeptVolumes(spec, 1)
+	r.Restore = &api.Restore{Backup: cmd.Backup, Status: api.RestoreRunning, Into: into, Author: c.actor}
+	c.saveVolume(r)
+	c.value = string(r.ID)
+	c.event("restore.started", r.App, r.Name(), fmt.Sprintf("backup %s into generation %d", cmd.Backup, into.Number))
+	return nil
+}
+
+// restoring returns a copy of a record whose restore into a generation is in progress.
+func (c *change) restoring(app api.AppName, id api.VolumeID, generation int32) (api.VolumeRecord, *api.Error) {
+	r, err := c.volume(app, id)
+	if err == nil && (!r.Restoring() || r.Restore.Into.Number != generation) {
+		err = api.Errorf(api.CodeConflict, "the restore into generation %d of %s has ended", generation, r.Name())
+	}
+	return r, err
+}
+
+func (c *change) fillVolume(cmd FillVolume) *api.Error {
+	r, err := c.restoring(cmd.Process.App, cmd.Volume, cmd.Generation)
+	if err != nil {
+		return err
+	}
+	if r.Restore.Process != "" {
+		return api.Errorf(api.CodeConflict, "process %s fills generation %d of %s already", r.Restore.Process,
+			cmd.Generation, r.Name())
+	}
+	cmd.Process.Generation, r.Restore.Process = cmd.Generation, cmd.Process.ID
+	c.saveVolume(r)
+	return c.createProcess(CreateProcess{Process: cmd.Process})
+}
+
+// placeRestore gives the generation that a process fills the node of the process, or returns why not.
+func (c *change) placeRestore(p *api.Process) (reason string) {
+	for _, known := range c.VolumesOf(p.Key()) {
+		if r, err := c.restoring(p.App, known.ID, p.Generation); err == nil && r.Restore.Process == p.ID {
+			r.Restore.Into.Node, r.Restore.Into.NodeName = p.Node, c.NodeName(p.Node)
+			c.saveVolume(r)
+			return ""
+		}
+	}
+	return "its restore has ended"
+}
+
+func (c *change) endRestore(cmd EndRestore) *api.Error {
+	r, err := c.restoring(cmd.App, cmd.Volume, cmd.Generation)
+	if err != nil {
+		return err
+	}
+	into := r.Restore.Into
+	p, filled := c.Process(r.Restore.Process)
+	switch n, ok := c.Node(into.Node); {
+	case cmd.Failure != "":
+		c.failRestore(&r, cmd.Failure)
+	case !filled || p.Observed.State != api.StateExited:
+		c.failRestore(&r, "the database that loaded the backup has not shut down")
+	case !ok || !n.Eligible():
+		c.failRestore(&r, fmt.Sprintf("node %s, where the backup was loaded, takes no processes now", into.NodeName))
+	default:
+		r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
+		c.event("restore.done", r.App, r.Name(),
+			fmt.Sprintf("backup %s is in use, as generation %d on node %s", into.Backup, into.Number, into.NodeName))
+		c.use(&r, into, fmt.Sprintf("backup %s was restored", into.Backup))
+	}
+	return nil
+}
+
+// failRestore ends a restore, and leaves the data in use as they are. What it has loaded is deleted soon.
+func (c *change) failRestore(r *api.VolumeRecord, why string) {
+	r.Restore.Status, r.Restore.Message, r.Restore.Ended = api.RestoreFailed, why, c.at
+	if p, ok := c.Process(r.Restore.Process); ok && p.Live() {
+		c.retire(p, "the restore has failed")
+	}
+	if g := r.Restore.Into; g.Node != "" {
+		g.Until, g.Unfinished = c.at, true
+		r.Older = append(r.Older, g)
+	}
+	c.saveVolume(*r)
+	c.event("restore.failed", r.App, r.Name(), why)
+}
+
+// takeVolumes removes the records of a deleted app, and returns them.
+func (c *change) takeVolumes(app api.AppName) (all []*api.VolumeRecord) {
+	if c.Format() < FormatVolumes {
+		return nil
+	}
+	for _, known := range c.Volumes(app) {
+		r, _ := c.volume(app, known.ID) // it exists
+		if r.Restoring() {
+			c.failRestore(&r, "the app was deleted")
+		}
+		c.eraseVolume(&r)
+		all = append(all, &r)
+	}
+	return all
+}
