@@ -14,8 +14,7 @@ import (
 	"slipway/server/auth"
 	"slipway/server/aws"
 	"slipway/server/certificates"
-	"slipway/server/control/core"
-	"slipway/server/control/releases"
+	"slipway/server/control"
 	"slipway/server/lines"
 	"slipway/server/lookup"
 	"slipway/server/objects"
@@ -60,8 +59,8 @@ type tunnels struct{ *Server }
 
 // OpenStream opens a stream to the agent of a node, or to a server, which answers about its own lines and
 // metrics.
-func (t tunnels) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (core.Stream, error) {
-	id, isServer := strings.CutPrefix(string(node), core.ServerNode)
+func (t tunnels) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (control.Stream, error) {
+	id, isServer := strings.CutPrefix(string(node), control.ServerNode)
 	if s, ok := t.store.View().Server(id); ok && isServer {
 		return lines.Open(ctx, t.asking, s.Registry, open)
 	}
@@ -76,18 +75,18 @@ func (t tunnels) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open)
 type images struct{ *registry.Registry }
 
 // Load stores the images of an archive.
-func (i images) Load(ctx context.Context, repo string, archive io.Reader) (out []core.LoadedImage, err error) {
+func (i images) Load(ctx context.Context, repo string, archive io.Reader) (out []control.LoadedImage, err error) {
 	all, err := i.Registry.Load(ctx, repo, archive)
 	for _, l := range all {
 		out = append(out,
-			core.LoadedImage{Tags: l.Tags,
+			control.LoadedImage{Tags: l.Tags,
 				Image: api.Image{Repository: repo, Digest: l.Digest, Size: l.Size, Platforms: l.Platforms}})
 	}
 	return out, err
 }
 
 // Save prepares an archive.
-func (i images) Save(ctx context.Context, repo string, tags map[string]api.Image) (core.ImageArchive, error) {
+func (i images) Save(ctx context.Context, repo string, tags map[string]api.Image) (control.ImageArchive, error) {
 	var all []registry.TaggedImage
 	for _, tag := range slices.Sorted(maps.Keys(tags)) {
 		all = append(all, registry.TaggedImage{Tag: tag, Digest: tags[tag].Digest})
@@ -133,7 +132,7 @@ func (s *Server) zones() *zones.DNS {
 
 // aws configures what holds resources of apps at AWS.
 func (s *Server) aws() aws.Config {
-	return aws.Config{Store: s.store, Secrets: core.NewSecrets(s.keyring), NewPassword: releases.NewPassword,
+	return aws.Config{Store: s.store, Secrets: control.NewSecrets(s.keyring), NewPassword: control.NewPassword,
 		Client: s.cfg.AWSClient, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log}
 }
 
@@ -144,7 +143,7 @@ func (s *Server) certificates() certificates.Config {
 		Zones: func(provider string, variables map[string]string) (certificates.Zones, error) {
 			return dns.Open(provider, variables)
 		},
-		Store: s.store, Secrets: core.NewSecrets(s.keyring), Resolver: lookup.NewResolver(s.cfg.Resolver),
+		Store: s.store, Secrets: control.NewSecrets(s.keyring), Resolver: lookup.NewResolver(s.cfg.Resolver),
 		Dial: new(net.Dialer).DialContext, Now: time.Now, Log: s.cfg.Log,
 	}
 }

@@ -1,11 +1,11 @@
 package server
 
 import (
-	"slipway/server/control/core"
+	"slipway/server/control"
 	"slipway/server/sizing"
 )
 
 // Planner answers questions about placement.
 type Planner = sizing.Planner
 
-var _ core.Scheduler = Planner{}
+var _ control.Scheduler = Planner{}

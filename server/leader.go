@@ -8,7 +8,7 @@ import (
 
 	"slipway/server/aws"
 	"slipway/server/certificates"
-	"slipway/server/control/core"
+	"slipway/server/control"
 	"slipway/server/inuse"
 	"slipway/server/scaling"
 	"slipway/server/tickets"
@@ -89,7 +89,7 @@ func (s *Server) term(ctx context.Context) error {
 	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
 		return tickets.Run(ctx,
-			tickets.Config{Store: s.store, Secrets: core.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})
+			tickets.Config{Store: s.store, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})
 	})
 	group.Go(func() error {
 		return scaling.Run(ctx, scaling.Config{Store: s.store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,

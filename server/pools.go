@@ -8,13 +8,13 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/auth"
 	"slipway/server/aws"
-	"slipway/server/control/core"
+	"slipway/server/control"
 	"slipway/server/provider"
 	"slipway/server/sizing"
 )
 
 // newProvider returns what adds machines to pools and removes them, while this server is the leader.
-func (s *Server) newProvider(secrets *core.Secrets) *provider.Runner {
+func (s *Server) newProvider(secrets *control.Secrets) *provider.Runner {
 	groups := aws.NewGroups(s.aws())
 	return provider.New(provider.Config{
 		Store: s.store, Programs: s.cfg.PoolPrograms, Missing: sizing.Missing, Rand: randomSeed,

@@ -30,7 +30,6 @@ import (
 	"slipway/server/backups"
 	"slipway/server/bucket"
 	"slipway/server/control"
-	"slipway/server/control/core"
 	"slipway/server/counts"
 	"slipway/server/dispatch"
 	"slipway/server/forward"
@@ -176,7 +175,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := s.metrics.register(s.cfg.Metrics, s.store); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	if err := s.cfg.Metrics.Register(counts.Troubles{Store: s.store, Find: s.control.Machines.Troubles}); err != nil {
+	if err := s.cfg.Metrics.Register(counts.Troubles{Store: s.store, Find: s.control.Troubles}); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 	s.serveGRPC()
@@ -209,7 +208,7 @@ func (s *Server) openServices() (err error) {
 		return err
 	}
 	s.sources.SetPeers(s.registry.Peers())
-	secrets := core.NewSecrets(s.keyring)
+	secrets := control.NewSecrets(s.keyring)
 	s.dispatch = dispatch.New(dispatch.Config{
 		Store: s.store, Secrets: secrets, Sources: sourceFiles{s.sources, s}, Now: time.Now, Log: s.cfg.Log,
 		Authorize: auth.AuthorizeNode, Issue: s.authority.issue, Leader: s.leaderAddr,

@@ -18,7 +18,7 @@ import (
 	"slipway/cmd/slipway/process"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
-	"slipway/server/control/core"
+	"slipway/server/control"
 )
 
 // join adds a node with the given memory.
@@ -38,7 +38,7 @@ func (a *fakeAgent) fail(id api.NodeID) {
 // "vanish", "size", or "sh" for the tools of a database.
 type fakeAgent struct {
 	store   *raftstore.Store
-	secrets *core.Secrets
+	secrets *control.Secrets
 
 	mu    sync.Mutex
 	files map[string][]byte // what was copied in, by directory
@@ -153,7 +153,7 @@ func (a *fakeAgent) built(v *state.View, p *api.Process, o api.ProcessStatus) ap
 }
 
 // OpenStream answers as an agent would.
-func (a *fakeAgent) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (core.Stream, error) {
+func (a *fakeAgent) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (control.Stream, error) {
 	if a.away.Load() {
 		return nil, api.Errorf(api.CodeUnavailable, "node %s has no session with this server", node)
 	}

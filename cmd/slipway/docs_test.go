@@ -16,7 +16,7 @@ import (
 	"slipway/cmd/slipway/shell"
 	"slipway/raftstore/state"
 	"slipway/server"
-	"slipway/server/control/machines"
+	"slipway/server/control"
 )
 
 // TestSchedulingDoc checks that docs/scheduling.md shows what the commands print on a rack with six nodes. UPDATE=1
@@ -27,7 +27,7 @@ func TestSchedulingDoc(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q := &machines.Inspector{View: docRack(t), Scheduler: server.Planner{}, Now: docNow, IDs: api.NewIDs(1)}
+	q := &control.Inspector{View: docRack(t), Scheduler: server.Planner{}, Now: docNow, IDs: api.NewIDs(1)}
 	asked := 0
 	got := regexp.MustCompile("(?s)```console\n.*?```").ReplaceAllStringFunc(string(text), func(block string) string {
 		out := "```console\n"
@@ -114,7 +114,7 @@ func docRack(t *testing.T) *state.View {
 }
 
 // docAnswer returns what a command prints.
-func docAnswer(t *testing.T, q *machines.Inspector, words []string) string {
+func docAnswer(t *testing.T, q *control.Inspector, words []string) string {
 	t.Helper()
 	found, rest, err := rootCommand(shell.New(nil, nil, nil, nil)).Find(words)
 	if err == nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/server/control/core"
+	"slipway/server/control"
 )
 
 // listedImages simulates the registry for exports and imports of builds. Its own archives are lists of images. It loads
@@ -20,17 +20,17 @@ import (
 type listedImages struct{ shared *sync.Map }
 
 // Load implements control.Images.
-func (listedImages) Load(_ context.Context, repo string, archive io.Reader) (out []core.LoadedImage, err error) {
+func (listedImages) Load(_ context.Context, repo string, archive io.Reader) (out []control.LoadedImage, err error) {
 	text, err := io.ReadAll(archive)
 	if err != nil {
 		return nil, err
 	}
 	var list map[string]api.Image
 	if json.Unmarshal(text, &list) != nil {
-		return []core.LoadedImage{{Image: api.Image{Repository: repo, Digest: fmt.Sprintf("sha256:%x", sha256.Sum256(text))}}}, nil
+		return []control.LoadedImage{{Image: api.Image{Repository: repo, Digest: fmt.Sprintf("sha256:%x", sha256.Sum256(text))}}}, nil
 	}
 	for tag, image := range list {
-		out = append(out, core.LoadedImage{Tags: []string{tag}, Image: image})
+		out = append(out, control.LoadedImage{Tags: []string{tag}, Image: image})
 	}
 	return out, nil
 }
@@ -52,7 +52,7 @@ func (l listedImages) Tag(_ context.Context, repo, tag, digest string) error {
 }
 
 // Save implements control.Images.
-func (listedImages) Save(_ context.Context, _ string, images map[string]api.Image) (core.ImageArchive, error) {
+func (listedImages) Save(_ context.Context, _ string, images map[string]api.Image) (control.ImageArchive, error) {
 	text, err := json.Marshal(images)
 	return listing(text), err
 }

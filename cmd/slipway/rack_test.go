@@ -25,7 +25,6 @@ import (
 	"slipway/server"
 	"slipway/server/auth"
 	"slipway/server/control"
-	"slipway/server/control/core"
 	"slipway/server/objects"
 	"slipway/server/steps"
 	"slipway/server/zones"
@@ -68,7 +67,7 @@ func startRack(t testing.TB) *testRack {
 	if err != nil {
 		t.Fatal(err)
 	}
-	agent := &fakeAgent{store: store, files: map[string][]byte{}, secrets: core.NewSecrets(keys)}
+	agent := &fakeAgent{store: store, files: map[string][]byte{}, secrets: control.NewSecrets(keys)}
 	r := &testRack{dir: dir, ca: ca, tokens: map[string]string{}, store: store, agent: agent}
 	service := control.New(control.Config{
 		Store: store, Keyring: keys, Objects: blobStore{blobs}, Agents: agent, Callers: callers{}, Scheduler: server.Planner{},

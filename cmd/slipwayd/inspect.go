@@ -18,7 +18,7 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server"
-	"slipway/server/control/machines"
+	"slipway/server/control"
 )
 
 // errNoFit means that the answer to a question is "it does not fit". The exit code is 3, as that of the CLI.
@@ -57,7 +57,7 @@ Questions:
 }
 
 // openSnapshot reads a state from a file, with or without the checksum that servers append.
-func openSnapshot(file string) (*machines.Inspector, error) {
+func openSnapshot(file string) (*control.Inspector, error) {
 	b, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the snapshot: %w", err)
@@ -74,14 +74,14 @@ func openSnapshot(file string) (*machines.Inspector, error) {
 		return nil, api.Errorf(api.CodeInvalid, "%s is not a snapshot of a rack: %w", file, err)
 	}
 	now := time.Now()
-	return &machines.Inspector{
+	return &control.Inspector{
 		View: s.View(), Scheduler: server.Planner{}, AllowPrivileged: true, Now: now, IDs: api.NewIDs(uint64(now.UnixNano())),
 	}, nil
 }
 
 // inspector answers questions with JSON documents.
 type inspector struct {
-	q   *machines.Inspector
+	q   *control.Inspector
 	out io.Writer
 	app string
 }

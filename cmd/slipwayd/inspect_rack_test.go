@@ -12,7 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/server/control/machines"
+	"slipway/server/control"
 )
 
 // testRack is the state of a rack, built with commands and without the scheduler. It has 200 nodes in 4 zones and 3
@@ -23,7 +23,7 @@ type testRack struct {
 	index uint64
 	copy  int
 	file  string
-	q     *machines.Inspector
+	q     *control.Inspector
 }
 
 var inspectNow = time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)

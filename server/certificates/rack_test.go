@@ -23,14 +23,14 @@ import (
 	"slipway/e2e/edge/acmetest"
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
-	"slipway/server/control/core"
+	"slipway/server/control"
 	"slipway/server/zones"
 )
 
 // rack is a state in memory with one node, whose router answers the questions of an authority.
 type rack struct {
 	t       *testing.T
-	secrets *core.Secrets
+	secrets *control.Secrets
 	dns     *acmetest.DNS
 	ahead   atomic.Int64 // the rack's clock
 	router  *httptest.Server
@@ -53,7 +53,7 @@ func newRack(t *testing.T) *rack {
 		t.Fatal(err)
 	}
 	r := &rack{
-		t: t, secrets: core.NewSecrets(k), dns: acmetest.NewDNS(t), state: state.New(), changed: make(chan struct{}),
+		t: t, secrets: control.NewSecrets(k), dns: acmetest.NewDNS(t), state: state.New(), changed: make(chan struct{}),
 	}
 	r.served.Store(&api.RouteTable{})
 	r.router = httptest.NewServer(http.HandlerFunc(r.answerHTTP))

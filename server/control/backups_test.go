@@ -9,12 +9,11 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/control"
-	"slipway/server/control/core"
 )
 
 // restores counts what is restored.
 type restores struct {
-	core.Backups
+	control.Backups
 	n int
 }
 

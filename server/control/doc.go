@@ -1,4 +1,5 @@
-// Package control answers the CLI and other clients of a rack: it implements pb.ControlServer, one file per area.
+// Package control answers the CLI and other clients of a rack: it implements pb.ControlServer, with a file for each noun.
+// A large noun has several, such as backups.go and backups_restore.go.
 //
 // A call reads one linearizable view, decides, and proposes at most a few commands. IDs, times and sealed secrets are
 // created here, before a command enters the log. If a call has a request ID, its IDs are derived from it, so that a
@@ -10,5 +11,6 @@
 // Streams have no state of their own: they follow the views of the store, and end with their call. The output of
 // processes comes from the agents through Agents and is never stored here.
 //
-// RunFinisher is the only loop. It runs on the leader, and turns a successful build into a release.
+// The leader runs three loops here. RunFinisher turns a successful build into a release. EndSessions ends the sessions
+// of developers and the moves of databases whose clients are gone. WatchTroubles remembers since when a trouble lasts.
 package control

@@ -17,7 +17,6 @@ import (
 	"slipway/durable/history"
 	"slipway/server"
 	"slipway/server/control"
-	"slipway/server/control/core"
 	"slipway/server/steps"
 )
 
@@ -38,7 +37,7 @@ func (l *frameList) Recv() (*pb.Frame, error) {
 }
 
 // OpenStream implements control.Agents.
-func (n metricNodes) OpenStream(_ context.Context, node api.NodeID, open *pb.Open) (core.Stream, error) {
+func (n metricNodes) OpenStream(_ context.Context, node api.NodeID, open *pb.Open) (control.Stream, error) {
 	if n[node] == nil {
 		return nil, api.Errorf(api.CodeUnavailable, "node %s is not connected", node)
 	}
@@ -56,7 +55,7 @@ func (n metricNodes) OpenStream(_ context.Context, node api.NodeID, open *pb.Ope
 }
 
 // members are three servers: the leader, one that has a history, and one that is gone.
-type members struct{ core.Members }
+type members struct{ control.Members }
 
 func (members) Servers() ([]api.Server, error) {
 	return []api.Server{{ID: "s1", Name: "main1", Leader: true, Status: "alive"}, {ID: "s2", Name: "main2", Status: "alive"}, {ID: "s3", Name: "main3", Status: "silent"}}, nil
@@ -317,7 +316,7 @@ func TestTimeOfRequests(t *testing.T) {
 type damagedNodes struct{ metricNodes }
 
 // OpenStream implements control.Agents.
-func (n damagedNodes) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (core.Stream, error) {
+func (n damagedNodes) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (control.Stream, error) {
 	chunk := chunkenc.NewXORChunk()
 	for i := range 20 {
 		if i == 5 {

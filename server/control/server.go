@@ -5,48 +5,46 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"slipway/api"
 	"slipway/api/pb"
-	"slipway/server/control/accounts"
-	"slipway/server/control/core"
-	"slipway/server/control/develop"
-	"slipway/server/control/machines"
-	"slipway/server/control/metrics"
-	"slipway/server/control/moves"
-	"slipway/server/control/processes"
-	"slipway/server/control/releases"
 )
 
-// Config configures a Server.
-type Config = core.Config
+// sourceMaxDefault limits the size of an uploaded source.
+const sourceMaxDefault = 2 * api.GiB
 
 // Server implements pb.ControlServer.
 type Server struct {
-	releases.Releases
-	processes.Processes
-	machines.Machines
-	metrics.Metrics
-	accounts.Accounts
-	moves.Moves
-	others
+	pb.UnimplementedControlServer // answers the calls that only newer clients know
+
+	promQL     promQL
+	cfg        Config
+	secrets    *Secrets
+	summaries  summaryCache
+	developers presences
+	// movers knows when clients last worked on the move of a database.
+	movers presences
+	// troubleWatch has what the leader remembers to find troubles.
+	troubleWatch troubleWatch
 }
-
-// others answers the calls that only newer clients know. It is embedded one level deeper, so the methods above win.
-type others struct{ pb.UnimplementedControlServer }
-
-var _ pb.ControlServer = (*Server)(nil)
 
 // New returns a Server.
 func New(cfg Config) *Server {
-	s := core.New(cfg)
-	return &Server{Releases: releases.Of(s), Processes: processes.Of(s), Machines: machines.Of(s), Metrics: metrics.Of(s),
-		Accounts: accounts.Of(s), Moves: moves.Of(s)}
+	if cfg.SourceMax == 0 {
+		cfg.SourceMax = sourceMaxDefault
+	}
+	if cfg.Servers == nil {
+		cfg.Servers = func() int { return 1 }
+	}
+	secrets := NewSecrets(cfg.Keyring)
+	secrets.format = func() uint32 { return cfg.Store.View().Format() }
+	return &Server{cfg: cfg, secrets: secrets, promQL: newPromQL()}
 }
 
 // EndSessions ends the sessions of developers, and moves of databases, whose clients do not come back, until ctx ends.
 // Only the leader runs it.
 func (s *Server) EndSessions(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return develop.Of(s.Releases.Server).Run(ctx) })
-	group.Go(func() error { return s.EndMoves(ctx) })
+	group.Go(func() error { return s.endDevelopSessions(ctx) })
+	group.Go(func() error { return s.endMoves(ctx) })
 	return group.Wait()
 }

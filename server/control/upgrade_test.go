@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/server/control/machines"
 )
 
 func TestPlanOfAnUpgrade(t *testing.T) {
@@ -38,14 +37,14 @@ func TestPlanOfAnUpgrade(t *testing.T) {
 		{"a server that joins", []api.Server{at("s1", "v1", 2), joining}, nil, 2, "", "s3 is not a voter yet", "s3 is not a voter yet"},
 		{"a server that does not say", []api.Server{at("s1", "v2", 3), {Name: "s2", Status: "alive", Voter: true}}, nil, 2, "s2 ()", "", "cannot be finished yet"},
 	} {
-		u := machines.PlanUpgrade(c.format, c.servers, c.nodes)
+		u := planUpgrade(c.format, c.servers, c.nodes)
 		if (c.next == "") != (u.Next == "") || !strings.Contains(u.Next, c.next) {
 			t.Errorf("%s: next %q, want %q", c.name, u.Next, c.next)
 		}
 		if wait := strings.Join(u.Wait, "; "); (c.wait == "") != (wait == "") || !strings.Contains(wait, c.wait) {
 			t.Errorf("%s: wait %q, want %q", c.name, wait, c.wait)
 		}
-		err := machines.CheckFinish(u)
+		err := checkFinish(u)
 		if (c.finish == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), c.finish) {
 			t.Errorf("%s: finish: %v, want %q", c.name, err, c.finish)
 		}

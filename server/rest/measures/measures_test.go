@@ -15,15 +15,14 @@ import (
 	"slipway/durable/history"
 	"slipway/raftstore/state"
 	"slipway/server/control"
-	"slipway/server/control/core"
 )
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
 // server is the real control API with a history of metrics, and nothing else.
 type server struct {
-	core.Store
-	core.Callers
+	control.Store
+	control.Callers
 	grpc.ClientConnInterface
 
 	control *control.Server

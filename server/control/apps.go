@@ -1,0 +1,165 @@
+package control
+
+import (
+	"context"
+	"fmt"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// ListApps lists the apps that the caller may see.
+func (s *Server) ListApps(ctx context.Context, _ *pb.ListAppsRequest) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	all, err := s.visibleTroubles(ctx, v, "")
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	troubles := map[api.AppName][]api.Trouble{}
+	for _, t := range all {
+		troubles[t.App] = append(troubles[t.App], t)
+	}
+	apps := []api.AppInfo{}
+	for a := range v.Apps() {
+		if s.cfg.Callers.Visible(ctx, a.Name) {
+			apps = append(apps, appInfo(v, a, troubles[a.Name]))
+		}
+	}
+	return documents(apps, nil)
+}
+
+// GetApp describes one app.
+func (s *Server) GetApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(s.describeApp(ctx, v, a))
+}
+
+// CreateApp creates an app.
+func (s *Server) CreateApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+	if err := api.CheckName("app", r.GetApp()); err != nil {
+		return nil, pb.Error(err)
+	}
+	req := s.request(ctx, r.GetRequestId())
+	if _, err := s.propose(ctx, req, "app", state.CreateApp{App: api.App{Name: api.AppName(r.GetApp())}}); err != nil {
+		return nil, pb.Error(err)
+	}
+	return s.GetApp(ctx, r)
+}
+
+// DeleteApp starts to delete an app: first its processes stop, then its records are removed.
+func (s *Server) DeleteApp(ctx context.Context, r *pb.AppRequest) (*pb.Empty, error) {
+	if v, a, err := s.readApp(ctx, r.GetApp()); err == nil {
+		if err := s.checkUnused(ctx, v, a); err != nil {
+			return nil, pb.Error(err)
+		}
+	}
+	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.DeleteApp{App: api.AppName(r.GetApp())})
+}
+
+// LockApp sets or clears the lock that keeps an app from being deleted.
+func (s *Server) LockApp(ctx context.Context, r *pb.LockAppRequest) (*pb.Empty, error) {
+	cmd := state.LockApp{App: api.AppName(r.GetApp()), Locked: r.GetLocked()}
+	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
+}
+
+// changeApp proposes one command for an existing app.
+func (s *Server) changeApp(ctx context.Context, app, id string, cmd state.Command) (*pb.Empty, error) {
+	req := s.request(ctx, id)
+	if _, _, err := s.readApp(ctx, app); err != nil {
+		return done(s.repeated(req, cmd.Type(), err))
+	}
+	_, err := s.propose(ctx, req, cmd.Type(), cmd)
+	return done(err)
+}
+
+// describeApp describes an app with its troubles.
+func (s *Server) describeApp(ctx context.Context, v *state.View, a *api.App) (api.AppInfo, error) {
+	troubles, err := s.visibleTroubles(ctx, v, a.Name)
+	return appInfo(v, a, troubles), err
+}
+
+func appInfo(v *state.View, a *api.App, troubles []api.Trouble) api.AppInfo {
+	info := api.AppInfo{
+		Name: a.Name, Status: appStatus(v, a), Release: a.Release, Deployment: a.Deployment,
+		Locked: a.Locked, Created: a.Created, Pauses: a.Pauses, Origin: a.Origin, Expires: a.Expires,
+	}
+	if spec := sharedResource(v, a); spec != nil {
+		info.Resource = spec.Resource
+	}
+	var summaries, down []string
+	for _, t := range troubles {
+		summaries = append(summaries, t.Summary)
+		if service, ok := serviceOf(&t); ok && t.State == api.TroubleDown && info.Status == "running" {
+			down = append(down, string(service))
+		}
+	}
+	info.Troubles, info.Down = api.TextsOf(summaries), api.TextsOf(down)
+	return info
+}
+
+// serviceOf returns the service whose copies have a trouble; false for other troubles.
+func serviceOf(t *api.Trouble) (api.ServiceName, bool) {
+	if t.Kind == api.TroubleDatabase {
+		return api.ResourceName(t.Object).Service(), true
+	}
+	return api.ServiceName(t.Object), t.Kind == api.TroubleService
+}
+
+// appStatus returns the status of an app as users see it.
+func appStatus(v *state.View, a *api.App) string {
+	d, deployed := v.Deployment(a.Deployment)
+	switch {
+	case a.Deleting:
+		return "deleting"
+	case deployed && d.Status == api.DeployRunning:
+		return "updating"
+	case deployed && d.Status == api.DeployRollingBack:
+		return "rolling-back"
+	case a.Release != "":
+		return "running"
+	case deployed && d.Status == api.DeployFailed:
+		return "failed"
+	}
+	return "created"
+}
+
+// Address fills in the ports of a service, and its address: <service>.<app>.<domain of the rack>.
+func Address(info *api.ServiceInfo, rack state.Rack, app api.AppName, spec *api.ServiceSpec) {
+	switch {
+	case spec.Routed():
+		info.Domain = fmt.Sprintf("%s.%s.%s", spec.Name, app, rack.Domain)
+		info.URL = serviceURL(rack, info.Domain)
+		for _, outside := range []int{rack.HTTPPort, rack.HTTPSPort} {
+			if outside != 0 {
+				info.Ports = append(info.Ports, fmt.Sprintf("%d:%d", outside, spec.Port.Number))
+			}
+		}
+	case spec.Port.Number != 0:
+		info.Ports = append(info.Ports, fmt.Sprint(spec.Port.Number))
+	}
+	for _, b := range spec.Balancers {
+		info.Ports = append(info.Ports, fmt.Sprintf("%d:%d", b.Port, b.Target))
+	}
+	for _, p := range spec.Ports {
+		info.Ports = append(info.Ports, fmt.Sprint(p.Number))
+	}
+}
+
+// serviceURL prefers HTTPS, and omits the default port of a scheme.
+func serviceURL(rack state.Rack, domain string) string {
+	scheme, port, implied := "https", rack.HTTPSPort, 443
+	if port == 0 {
+		scheme, port, implied = "http", rack.HTTPPort, 80
+	}
+	if port == implied || port == 0 {
+		return scheme + "://" + domain
+	}
+	return fmt.Sprintf("%s://%s:%d", scheme, domain, port)
+}

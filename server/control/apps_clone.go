@@ -1,0 +1,131 @@
+package control
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// CloneApp creates an app with the environment and the build of the active release of another one. If that fails, it
+// leaves no app behind.
+func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Document, error) {
+	v, origin, err := s.readApp(ctx, r.GetOrigin())
+	if err == nil && !s.cfg.Callers.Visible(ctx, origin.Name) {
+		err = api.Errorf(api.CodeDenied, "your token does not reach app %q; ask an admin for one that does", origin.Name)
+	}
+	if err == nil {
+		err = api.CheckName("app", r.GetApp())
+	}
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	expires, err := s.expiry(v, r.GetExpires())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	release, _ := v.Release(origin.Release)
+	if release == nil || release.Build == "" {
+		return nil, pb.Error(api.Errorf(api.CodeConflict,
+			"app %s has no active release to copy; deploy it first: slipway deploy -a %s", origin.Name, origin.Name))
+	}
+	build, err := findBuild(v, origin, string(release.Build))
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if s.cfg.Images == nil {
+		return nil, pb.Error(api.Errorf(api.CodeUnavailable, "this server has no images"))
+	}
+	app := api.App{Name: api.AppName(r.GetApp()), Origin: origin.Name, Expires: expires}
+	req := s.request(ctx, r.GetRequestId())
+	if _, err := s.propose(ctx, req, "app", state.CreateApp{App: app}); err != nil {
+		return nil, pb.Error(err)
+	}
+	id, err := s.fillCopy(ctx, r, release, build)
+	if err != nil {
+		_, undone := s.propose(context.WithoutCancel(ctx), req, "undo", state.DeleteApp{App: app.Name})
+		if undone != nil {
+			s.cfg.Log.Warn("half a copy is left", "app", app.Name, "err", undone)
+		}
+		return nil, pb.Error(err)
+	}
+	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(id)})
+}
+
+// fillCopy gives a new app the environment of a release, and its build with the images.
+func (s *Server) fillCopy(
+	ctx context.Context, r *pb.CloneAppRequest, release *api.Release, build *api.Build,
+) (api.BuildID, error) {
+	env, err := s.releaseEnv(release)
+	if err != nil {
+		return "", err
+	}
+	if len(env) > 0 {
+		if _, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: r.GetApp(), Set: env, Replace: true,
+			RequestId: r.GetRequestId()}); err != nil {
+			return "", pb.FromError(err)
+		}
+	}
+	archive, w := io.Pipe()
+	defer archive.Close() // ends the writer
+	go func() { w.CloseWithError(s.writeBuild(ctx, build, w)) }()
+	found, images, err := s.readBuild(ctx, api.AppName(r.GetApp()), archive)
+	if err != nil {
+		return "", err
+	}
+	return s.createImported(ctx, api.AppName(r.GetApp()), r.GetRequestId(), found, images)
+}
+
+// ExpireApp sets when the rack deletes an app.
+func (s *Server) ExpireApp(ctx context.Context, r *pb.ExpireAppRequest) (*pb.Empty, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	expires, err := s.expiry(v, r.GetExpires())
+	if err == nil {
+		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "expiry", state.ExpireApp{App: a.Name, At: expires})
+	}
+	return done(err)
+}
+
+// expiry checks when an app is to be deleted.
+func (s *Server) expiry(v *state.View, seconds int64) (at time.Time, err error) {
+	if v.Format() < state.FormatCopies {
+		return at, api.Errorf(api.CodeConflict,
+			"the rack has format %d, and copies and ends of apps need format %d; finish the upgrade first: slipway rack upgrade",
+			v.Format(), state.FormatCopies)
+	}
+	if seconds == 0 {
+		return at, nil
+	}
+	if at = time.Unix(seconds, 0).UTC(); !at.After(s.cfg.Now()) {
+		return at, api.Errorf(api.CodeInvalid, "the app would end at %s, which is in the past", at.Format(time.RFC3339))
+	}
+	return at, nil
+}
+
+// leaveToOthers removes from the services of a copy the host names and ports that other apps have: its manifest is that
+// of its origin.
+func leaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
+	if a, ok := v.App(app); !ok || a.Origin == "" {
+		return
+	}
+	taken := func(host string) bool {
+		owner, _ := v.OtherOwner(app, strings.ToLower(host))
+		return owner != ""
+	}
+	for i := range services {
+		one := &services[i]
+		one.Domains = slices.DeleteFunc(slices.Clone(one.Domains), taken)
+		one.Redirects = slices.DeleteFunc(slices.Clone(one.Redirects), func(r api.Redirect) bool { return taken(r.From) })
+		if owner, _ := v.PortConflict(app, services[i:i+1]); owner != "" {
+			one.Balancers = nil
+		}
+	}
+}

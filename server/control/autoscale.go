@@ -1,0 +1,107 @@
+package control
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+)
+
+// figure is the load that a target is about.
+type figure struct {
+	name, unit    string
+	total, target float64 // of all copies, and of one
+	latency       bool    // it is a time, which copies do not share
+	err           error   // why the total is not known
+}
+
+// scaleTargets says what the load of a service is that its number of copies follows, and how many copies that needs.
+func (s *Server) scaleTargets(ctx context.Context, v *state.View, key api.ServiceKey, manifest api.Scale) (out []string) {
+	service, ok := v.Service(key)
+	if !ok || manifest.Targets == nil || service.Override != nil && service.Override.Count != nil {
+		return nil
+	}
+	scale := service.Scaled(manifest)
+	low := max(1, scale.Min)
+	if scale.Count == 0 { // it sleeps
+		low = 0
+	}
+	for _, f := range s.figures(ctx, v, key, scale) {
+		if f.err == nil && f.total < 0 {
+			f.err = fmt.Errorf("it is %.4g, and a load is not below 0", f.total)
+		}
+		if f.err != nil {
+			out = append(out, fmt.Sprintf("loses no copy, because %s is not known: %v", f.name, f.err))
+			continue
+		}
+		if f.latency {
+			out = append(out, fmt.Sprintf("answers 95 %% of its requests within %.4g ms, and is to do so within %.4g ms", f.total,
+				f.target))
+			continue
+		}
+		need := min(max(low, steps.CopiesFor(f.total, f.target)), scale.Max)
+		out = append(out, fmt.Sprintf("follows %s, which is %.4g%s; a copy is to have %.4g%s, so it needs %d of at most %d",
+			f.name, f.total, f.unit, f.target, f.unit, need, scale.Max))
+	}
+	return out
+}
+
+// figures returns the loads that a service has targets for.
+func (s *Server) figures(ctx context.Context, v *state.View, key api.ServiceKey, scale api.Scale) (out []figure) {
+	t := scale.Targets
+	used, err := s.usedByCopies(v, key)
+	if t.CPU > 0 {
+		out = append(out, figure{name: "its CPU", unit: "m", total: float64(used.CPU),
+			target: float64(scale.Ask.CPU) * float64(t.CPU) / 100, err: err})
+	}
+	if t.Memory > 0 {
+		out = append(out, figure{name: "its memory", unit: " MiB", total: float64(used.Memory / api.MiB),
+			target: float64(scale.Ask.Memory/api.MiB) * float64(t.Memory) / 100, err: err})
+	}
+	if t.Requests > 0 {
+		rate, err := s.MetricValue(ctx, key.App, steps.RateQuery(key.Service))
+		out = append(out, figure{name: "its requests", unit: " a minute", total: 60 * rate, target: float64(t.Requests),
+			err: err})
+	}
+	if t.Latency > 0 {
+		time, err := s.MetricValue(ctx, key.App, steps.LatencyQuery(key.Service))
+		out = append(out, figure{name: "the time of its requests", total: time, target: float64(t.Latency), latency: true,
+			err: err})
+	}
+	if t.Queries != nil {
+		for _, q := range *t.Queries {
+			value, err := s.MetricValue(ctx, key.App, q.Query)
+			out = append(out, figure{name: q.Query, total: value, target: q.Value, err: err})
+		}
+	}
+	return out
+}
+
+// usedByCopies returns what all copies of a service that serve use together.
+func (s *Server) usedByCopies(v *state.View, key api.ServiceKey) (sum api.Load, err error) {
+	loads := map[api.ProcessID]api.Load{}
+	if s.cfg.Loads != nil {
+		loads = s.cfg.Loads()
+	}
+	for p := range v.LiveOf(key) {
+		if p.Kind != api.KindService || !p.Ready {
+			continue
+		}
+		one, measured := loads[p.ID]
+		if !measured {
+			err = api.Errorf(api.CodeUnavailable, "process %s was not measured yet", p.ID)
+		}
+		sum.CPU, sum.Memory = sum.CPU+one.CPU, sum.Memory+one.Memory
+	}
+	return sum, err
+}
+
+// checkQuery returns an error if a query is not written in PromQL.
+func checkQuery(query string) error {
+	_, err := parser.NewParser(parser.Options{}).ParseExpr(query)
+	return err
+}

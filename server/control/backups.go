@@ -1,0 +1,145 @@
+package control
+
+import (
+	"bufio"
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// ListBackups lists the backups of an app.
+func (s *Server) ListBackups(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	out := []api.Backup{}
+	for _, b := range v.Backups(a.Name, "") {
+		out = append(out, *publicBackup(b))
+	}
+	return documents(out, nil)
+}
+
+// backupResource returns the service of a resource that the rack runs and that has data.
+func backupResource(v *state.View, a *api.App, name string) (*api.ServiceSpec, error) {
+	var known []string
+	r, _ := v.Release(v.TargetRelease(a))
+	if r != nil {
+		for i := range r.Services {
+			spec := &r.Services[i]
+			if spec.Resource == "" || len(spec.Volumes) == 0 {
+				continue
+			}
+			if spec.Name == api.ResourceName(name).Service() {
+				return spec, nil
+			}
+			known = append(known, string(spec.Name.Resource()))
+		}
+	}
+	if _, asked := v.Managed(a, v.TargetRelease(a), api.ResourceName(name)); asked {
+		return nil, api.Errorf(api.CodeInvalid,
+			"resource %s is at AWS, where the rack makes no backups; AWS makes its own of databases", name)
+	}
+	return nil, api.NotFoundSee("database", name, known, "slipway resources -a "+string(a.Name))
+}
+
+// CreateBackup starts a backup now.
+func (s *Server) CreateBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if v.Format() < state.FormatBackups {
+		return nil, pb.Error(api.Errorf(api.CodeConflict,
+			"the rack has format %d, and backups need format %d; finish the upgrade first: slipway rack upgrade", v.Format(),
+			state.FormatBackups))
+	}
+	spec, err := backupResource(v, a, r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	req := s.request(ctx, r.GetRequestId())
+	b := api.Backup{
+		ID: req.ids.Backup(), App: a.Name, Resource: api.ResourceName(r.GetId()), Status: api.BackupRunning,
+		Author: req.actor, Created: s.cfg.Now(), Type: spec.Resource, Image: spec.Image,
+	}
+	_, err = s.propose(ctx, req, "backup", state.PutBackup{Backup: b})
+	return document(publicBackup(&b), err)
+}
+
+// findBackup returns a backup of an app.
+func (s *Server) findBackup(ctx context.Context, app, id string) (*api.Backup, error) {
+	v, a, err := s.readApp(ctx, app)
+	if err != nil {
+		return nil, err
+	}
+	var known []string
+	for _, b := range v.Backups(a.Name, "") {
+		if string(b.ID) == id {
+			return b, nil
+		}
+		known = append(known, string(b.ID))
+	}
+	return nil, api.NotFoundSee("backup", id, known, "slipway resources backups -a "+string(a.Name))
+}
+
+// keptBackup returns a backup that has ended and has data.
+func (s *Server) keptBackup(ctx context.Context, app, id string) (*api.Backup, error) {
+	b, err := s.findBackup(ctx, app, id)
+	if err == nil && (b.Digest == "" || b.Status == api.BackupRunning) {
+		err = api.Errorf(api.CodeConflict, "backup %s is %s; wait until it has ended", b.ID, b.Status)
+		if b.Status == api.BackupFailed {
+			err = api.Errorf(api.CodeConflict, "backup %s failed and has no data: %s", b.ID, b.Message)
+		}
+	}
+	return b, err
+}
+
+// TryBackup verifies a backup again: it is loaded into a new process and compared.
+func (s *Server) TryBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	kept, err := s.keptBackup(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	b := *kept
+	b.Status, b.Message, b.Ended = api.BackupRunning, "", time.Time{}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "try", state.PutBackup{Backup: b})
+	return document(publicBackup(&b), err)
+}
+
+// DeleteBackup removes a backup.
+func (s *Server) DeleteBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Empty, error) {
+	req := s.request(ctx, r.GetRequestId())
+	b, err := s.findBackup(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return done(s.repeated(req, "backup", err))
+	}
+	_, err = s.propose(ctx, req, "backup", state.DropBackup{App: b.App, Backup: b.ID})
+	return done(err)
+}
+
+// ReadBackup sends the dump of a backup.
+func (s *Server) ReadBackup(r *pb.ObjectRequest, stream grpc.ServerStreamingServer[pb.BuildChunk]) error {
+	b, err := s.keptBackup(stream.Context(), r.GetApp(), r.GetId())
+	if err != nil {
+		return pb.Error(err)
+	}
+	out := bufio.NewWriterSize(chunkWriter(func(b []byte) error { return stream.Send(&pb.BuildChunk{Data: b}) }),
+		chunkSize)
+	if err := s.cfg.Backups.Copy(stream.Context(), b, out); err != nil {
+		return pb.Error(err)
+	}
+	return pb.Error(out.Flush())
+}
+
+// publicBackup returns a backup without what callers must not see.
+func publicBackup(b *api.Backup) *api.Backup {
+	out := *b
+	out.Digest, out.Sealed = "", nil
+	return &out
+}

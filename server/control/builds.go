@@ -1,0 +1,273 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/manifest"
+	"slipway/raftstore"
+	"slipway/raftstore/state"
+)
+
+// HasSource reports whether a source is in the store already.
+func (s *Server) HasSource(ctx context.Context, r *pb.HasSourceRequest) (*pb.HasSourceReply, error) {
+	if _, _, err := s.readApp(ctx, r.GetApp()); err != nil {
+		return nil, pb.Error(err)
+	}
+	return &pb.HasSourceReply{Present: s.cfg.Objects.Has(r.GetDigest())}, nil
+}
+
+// UploadSource stores a source. It has only one chunk in memory at a time.
+func (s *Server) UploadSource(stream grpc.ClientStreamingServer[pb.UploadSourceRequest, pb.UploadSourceReply]) error {
+	first, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	ctx := stream.Context()
+	if _, _, err := s.readApp(ctx, first.GetApp()); err != nil {
+		return pb.Error(err)
+	}
+	digest, size, err := s.cfg.Objects.Put(ctx,
+		&sourceChunks[*pb.UploadSourceRequest]{recv: stream.Recv, rest: first.GetChunk()}, s.cfg.SourceMax)
+	if err != nil {
+		return pb.Error(err)
+	}
+	return stream.SendAndClose(&pb.UploadSourceReply{Digest: digest, Size: int64(size)})
+}
+
+// sourceChunks reads an upload.
+type sourceChunks[M interface{ GetChunk() []byte }] struct {
+	recv func() (M, error)
+	rest []byte
+}
+
+// Read implements io.Reader.
+func (c *sourceChunks[M]) Read(p []byte) (int, error) {
+	for len(c.rest) == 0 {
+		m, err := c.recv()
+		if err != nil {
+			return 0, err
+		}
+		c.rest = m.GetChunk()
+	}
+	n := copy(p, c.rest)
+	c.rest = c.rest[n:]
+	return n, nil
+}
+
+// CreateBuild checks the manifest and stores a build. The steps of the leader do the rest.
+func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb.Document, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if a.Deleting {
+		return nil, pb.Error(api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name))
+	}
+	req := s.request(ctx, r.GetRequestId())
+	build, err := s.newBuild(v, a, req.ids.Build(), r, false, "")
+	if err == nil {
+		err = s.checkSource(build.Services, r.GetSource())
+	}
+	if err == nil {
+		err = s.readPages(ctx, build)
+	}
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if build.Options.Promote {
+		if err := s.checkHosts(ctx, v, a.Name, build.Services); err != nil {
+			return nil, pb.Error(err)
+		}
+		if err := s.checkVersions(ctx, v, a.Name, build.Services, nil); err != nil {
+			return nil, pb.Error(err)
+		}
+		if err := checkPrivileges(v, build.Services); err != nil {
+			return nil, pb.Error(err)
+		}
+	}
+	build.Author, build.Reason = req.actor, req.reason
+	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build}); err != nil {
+		return nil, pb.Error(err)
+	}
+	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(build.ID)})
+}
+
+// remarkMax limits each text that a user gives with a build, in bytes, because lists show them.
+const remarkMax = 4 << 10
+
+// newBuild checks a request and creates the record of the build. lenient and moves are the same as in release.
+func (s *Server) newBuild(
+	v *state.View, a *api.App, id api.BuildID, r *pb.CreateBuildRequest, lenient bool,
+	moves api.ResourceName,
+) (*api.Build, error) {
+	options, err := buildOptions(r.GetOptions())
+	if err != nil {
+		return nil, err
+	}
+	options.Moves = moves
+	for what, text := range map[string]string{"description": r.GetDescription(), "commit": r.GetGitSha(),
+		"name of the manifest": r.GetManifestFile()} {
+		if len(text) > remarkMax {
+			return nil, api.Errorf(api.CodeInvalid, "the %s is %d bytes long, the limit is %d", what, len(text), remarkMax)
+		}
+	}
+	env := map[string]string{}
+	if newest, ok := newestRelease(v, a.Name); ok {
+		if env, err = s.releaseEnv(newest); err != nil {
+			return nil, err
+		}
+	}
+	m, err := manifest.Load(r.GetManifest(), s.options(manifest.Options{Env: env, SkipRequired: lenient}))
+	if err == nil {
+		err = checkOrigins(v, a.Name, m, env)
+	}
+	if err != nil {
+		return nil, err
+	}
+	specs := m.Builds()
+	leaveToOthers(v, a.Name, specs)
+	if len(specs) == 0 {
+		return nil, api.Errorf(api.CodeInvalid, "the manifest has no services; there is nothing to build")
+	}
+	build := &api.Build{
+		ID: id, App: a.Name, Description: r.GetDescription(), GitSHA: r.GetGitSha(), Source: r.GetSource(),
+		Manifest: r.GetManifest(), ManifestFile: r.GetManifestFile(), Options: options,
+		Services: specs,
+	}
+	if err := s.checkSize(build, env, lenient); err != nil {
+		return nil, err
+	}
+	return build, s.secrets.SealBuild(build, env)
+}
+
+// checkSize returns an error if the release of a build would be too large for the log. The user should know before the
+// build, not after it.
+func (s *Server) checkSize(b *api.Build, env map[string]string, lenient bool) error {
+	end := state.EndBuild{Build: b.ID, Images: map[api.ServiceName]api.Image{}}
+	for i := range b.Services {
+		end.Images[b.Services[i].Name] = api.Image{Repository: string(b.App), Digest: "sha256:" + strings.Repeat("0", 64)}
+	}
+	r, err := s.compile(release{
+		id: api.ReleaseID(b.ID), app: b.App, build: b.ID, manifest: b.Manifest, description: b.Description, lenient: lenient,
+		moves: b.Options.Moves,
+	}, env)
+	if err != nil {
+		return err
+	}
+	end.Release = r
+	return raftstore.CheckSize(end)
+}
+
+func buildOptions(doc []byte) (api.BuildOptions, error) {
+	if len(doc) == 0 {
+		return api.BuildOptions{}, nil
+	}
+	return pb.Unmarshal[api.BuildOptions](doc)
+}
+
+// checkSource returns an error if services cannot be built.
+func (s *Server) checkSource(specs []api.ServiceSpec, source string) error {
+	if source != "" && !s.cfg.Objects.Has(source) {
+		return api.Errorf(api.CodeNotFound, "source %s is not in the store; upload it again", source)
+	}
+	for i := range specs {
+		if specs[i].Build != nil && source == "" {
+			return api.Errorf(api.CodeInvalid, "service %q is built from source, and no source was uploaded", specs[i].Name)
+		}
+	}
+	return nil
+}
+
+// ListBuilds lists the builds of an app, newest first.
+func (s *Server) ListBuilds(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	builds := []api.BuildInfo{}
+	for b := range v.Builds(a.Name) {
+		builds = append(builds, buildInfo(v, b))
+	}
+	return documents(builds, nil)
+}
+
+// GetBuild describes one build; "" is the newest.
+func (s *Server) GetBuild(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	b, err := findBuild(v, a, r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(buildInfo(v, b), nil)
+}
+
+// findBuild returns a build of an app; "" is the newest.
+func findBuild(v *state.View, a *api.App, id string) (*api.Build, error) {
+	var known []string
+	for b := range v.Builds(a.Name) {
+		if id == "" || string(b.ID) == id {
+			return b, nil
+		}
+		known = append(known, string(b.ID))
+	}
+	if id == "" {
+		return nil, api.Errorf(api.CodeNotFound, "app %q has no builds; make one with: slipway build -a %s", a.Name, a.Name)
+	}
+	return nil, api.NotFoundSee("build", id, known, "slipway builds -a "+string(a.Name))
+}
+
+func buildInfo(v *state.View, b *api.Build) api.BuildInfo {
+	return api.BuildInfo{
+		ID: b.ID, Status: b.Status, Release: b.Release, Deployment: b.Deployment, Promote: b.Options.Promote,
+		Author: b.Author, Description: b.Description, GitSHA: b.GitSHA, Waiting: buildWaitingReason(v, b),
+		Created: b.Created, Started: b.Started, Ended: b.Ended, Process: b.Process, Images: b.Images, Failure: b.Failure,
+	}
+}
+
+// buildWaitingReason returns why a build has no node yet, or "" if it does not wait for one.
+func buildWaitingReason(v *state.View, b *api.Build) string {
+	if p, ok := v.Process(b.Process); ok && !b.Status.Ended() && p.Live() && p.Node == "" {
+		return p.Waiting
+	}
+	return ""
+}
+
+// cancelBuild cancels the open build that an app waits for: the newest one that will be deployed, or else the newest.
+// It returns false if there is none.
+func (s *Server) cancelBuild(
+	ctx context.Context, v *state.View, a *api.App, req request,
+) (*api.Deployment, bool, error) {
+	var chosen *api.Build
+	for b := range v.Builds(a.Name) {
+		if !b.Status.Ended() && (chosen == nil || b.Options.Promote && !chosen.Options.Promote) {
+			chosen = b
+		}
+	}
+	if chosen == nil {
+		return nil, false, nil
+	}
+	return &api.Deployment{
+		App: a.Name, Status: api.DeployCancelled, Author: req.actor, Ended: s.cfg.Now(),
+		Cause: fmt.Sprintf("build %s was cancelled, nothing was deployed", chosen.ID),
+	}, true, s.stopBuild(ctx, v, chosen, req)
+}
+
+// stopBuild cancels a build that has not ended.
+func (s *Server) stopBuild(ctx context.Context, v *state.View, b *api.Build, req request) error {
+	why := "cancelled by " + req.actor
+	var cmd state.Command = state.EndBuild{Build: b.ID, Failure: why}
+	if p, ok := v.Process(b.Process); ok && p.Live() { // the build ends with it
+		cmd = state.StopProcess{Process: p.ID, Reason: why}
+	}
+	_, err := s.propose(ctx, req, "build", cmd)
+	return err
+}

@@ -1,0 +1,230 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore"
+	"slipway/raftstore/state"
+)
+
+// finishAgain is the wait before the finisher tries again after an error.
+const finishAgain = time.Second
+
+// finisher ends builds. Apps do not wait for one another: each has its own goroutine while it has builds to end.
+type finisher struct {
+	*Server
+	mu   sync.Mutex
+	busy map[api.AppName]bool
+	apps sync.WaitGroup
+}
+
+// RunFinisher turns every build whose process succeeded, or that was imported, into a release, until ctx ends. It
+// promotes the release if the build asks for that. Only the leader runs it. It is level-triggered: it finishes what an
+// earlier leader left half done.
+func (s *Server) RunFinisher(ctx context.Context) error {
+	f := &finisher{Server: s, busy: map[api.AppName]bool{}}
+	defer f.apps.Wait()
+	err := s.follow(ctx, s.cfg.Store.View(), func(v *state.View) (bool, error) {
+		f.look(ctx, v)
+		return true, nil
+	})
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// look starts a goroutine for each app that has something to finish.
+func (f *finisher) look(ctx context.Context, v *state.View) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for b := range v.BuildsOpen() {
+		if _, built := imagesOf(v, b); built && !f.busy[b.App] {
+			f.busy[b.App] = true
+			f.apps.Go(func() { f.app(ctx, b.App) })
+		}
+	}
+}
+
+// app finishes the builds of an app, one after the other.
+func (f *finisher) app(ctx context.Context, app api.AppName) {
+	for b, images := f.next(app); b != nil; b, images = f.next(app) {
+		err := f.finishBuild(ctx, b, images)
+		if err != nil && ctx.Err() == nil {
+			f.cfg.Log.Warn("build not ended yet", "app", app, "build", b.ID, "err", err)
+			select {
+			case <-ctx.Done():
+			case <-time.After(finishAgain):
+			}
+		}
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// next returns a build to finish and its images. If there is none, it returns nil, and look may start the app again.
+func (f *finisher) next(app api.AppName) (*api.Build, map[api.ServiceName]api.Image) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	v := f.cfg.Store.View() // not older than what look saw while the app was busy
+	for b := range v.BuildsOpen() {
+		if images, built := imagesOf(v, b); built && b.App == app {
+			return b, images
+		}
+	}
+	delete(f.busy, app)
+	return nil, nil
+}
+
+// imagesOf returns the images of an open build, and whether it has made them.
+func imagesOf(v *state.View, b *api.Build) (images map[api.ServiceName]api.Image, built bool) {
+	if b.Imported() {
+		return b.Images, true
+	}
+	p, ok := v.Process(b.Process)
+	if !ok || p.Observed.State != api.StateExited || p.Observed.ExitCode != 0 {
+		return nil, false
+	}
+	return p.Observed.Images, true
+}
+
+// finishBuild ends one build. If another release was created in the meantime, the next attempt uses its environment. If the
+// build cannot become a release, it fails with a message for its user. finish returns an error only if another attempt
+// may succeed.
+func (s *Server) finishBuild(ctx context.Context, b *api.Build, images map[api.ServiceName]api.Image) error {
+	s.spread(ctx, b, images)
+	if ctx.Err() != nil { // the next leader spreads them again
+		return context.Cause(ctx)
+	}
+	base := &api.Release{App: b.App}
+	if newest, ok := newestRelease(s.cfg.Store.View(), b.App); ok {
+		base = newest
+	}
+	images = pinResourceImages(s.cfg.Store.View(), b, images)
+	release, err := s.buildRelease(b, images, base)
+	if err == nil && b.Options.Promote {
+		err = s.checkVersions(ctx, s.cfg.Store.View(), b.App, release.Services, images)
+	}
+	if err == nil {
+		end := state.EndBuild{Build: b.ID, Images: images, Release: release, Base: &base.ID,
+			Deployment: s.buildDeployment(b, release)}
+		err = s.endBuild(ctx, b, string(base.ID), end)
+	}
+	switch {
+	case err == nil || isTemporary(err):
+		return err
+	case s.superseded(b, base.ID):
+		return nil
+	}
+	return s.endBuild(ctx, b, "failed/"+string(base.ID),
+		state.EndBuild{Build: b.ID, Images: images, Failure: clipped(err.Error())})
+}
+
+// isTemporary reports whether an error is temporary: it is about the state of the rack, not about the build.
+func isTemporary(err error) bool {
+	switch api.CodeOf(err) {
+	case api.CodeUnavailable, api.CodeNotLeader:
+		return true
+	case api.CodeExhausted: // a full disk may have room later
+		return !raftstore.TooLarge(err)
+	}
+	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// clipped limits the length of a failure message.
+func clipped(text string) string {
+	if len(text) <= remarkMax {
+		return text
+	}
+	return strings.ToValidUTF8(text[:remarkMax], "") + "…"
+}
+
+// superseded reports whether base is no longer the newest release of the build's app, or the build has ended or is
+// gone.
+func (s *Server) superseded(b *api.Build, base api.ReleaseID) bool {
+	v := s.cfg.Store.View()
+	newest, _ := newestRelease(v, b.App)
+	now, exists := v.Build(b.ID)
+	return newest != nil && newest.ID != base || !exists || now.Status.Ended()
+}
+
+// endBuild proposes the end of a build. try is the part of the request ID that identifies the command.
+func (s *Server) endBuild(ctx context.Context, b *api.Build, try string, end state.EndBuild) error {
+	res, err := s.cfg.Store.Propose(ctx, state.Entry{
+		Request: api.RequestID("finish/" + string(b.ID) + "/" + try), At: s.cfg.Now(), Actor: b.Author,
+		Reason: b.Reason, Command: end,
+	})
+	if err != nil {
+		return err
+	}
+	if res.Err != nil {
+		return res.Err
+	}
+	s.cfg.Log.Info("build ended", "app", b.App, "build", b.ID, "failure", end.Failure)
+	return nil
+}
+
+// spread waits until most servers have the images of a build, so that the rack does not lose them with one server. A
+// slow server gets them later.
+func (s *Server) spread(ctx context.Context, b *api.Build, images map[api.ServiceName]api.Image) {
+	if s.cfg.SpreadImage == nil {
+		return
+	}
+	for _, image := range images {
+		if image.Digest == "" {
+			continue
+		}
+		if err := s.cfg.SpreadImage(ctx, b.App, image.Digest); err != nil {
+			s.cfg.Log.Warn("image not on most servers yet", "app", b.App, "build", b.ID, "err", err)
+		}
+	}
+}
+
+// buildDeployment returns the deployment of a build's release, or nil if it is not to be promoted.
+func (s *Server) buildDeployment(b *api.Build, release *api.Release) *api.Deployment {
+	a, ok := s.cfg.Store.View().App(b.App)
+	if !b.Options.Promote || !ok || a.Deleting {
+		return nil
+	}
+	return &api.Deployment{
+		ID: api.NewIDs(s.cfg.Rand()).Deployment(), App: b.App, Release: release.ID, Author: b.Author,
+	}
+}
+
+// buildRelease creates the release of a build. It has the environment of base, the newest release, so that a change
+// during the build is not lost. The first release of an app has the environment of the build.
+func (s *Server) buildRelease(
+	b *api.Build, images map[api.ServiceName]api.Image, base *api.Release,
+) (*api.Release, error) {
+	for _, spec := range b.Services {
+		if images[spec.Name].Digest == "" && !strings.HasSuffix(string(spec.Name), api.ClientImage) {
+			return nil, api.Errorf(api.CodeInvalid, "the builder reported no image for service %q", spec.Name)
+		}
+	}
+	secrets, err := s.secrets.Build(b)
+	if err != nil {
+		return nil, err
+	}
+	env := secrets.Env
+	if base.ID != "" {
+		if env, err = s.releaseEnv(base); err != nil {
+			return nil, err
+		}
+	}
+	r, err := s.compile(release{
+		id: api.NewIDs(s.cfg.Rand()).Release(), app: b.App, build: b.ID, manifest: b.Manifest,
+		author: b.Author, description: b.Description, lenient: b.Imported(), images: images,
+		moves: b.Options.Moves,
+	}, env)
+	if _, invalid := errors.AsType[*manifest.Problems](err); invalid {
+		return nil, api.Errorf(api.CodeInvalid, "the manifest is not valid with this environment: %w", err)
+	}
+	return r, err
+}

@@ -1,0 +1,164 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/server/control/bundle"
+	"slipway/server/steps/certificates"
+)
+
+// bundleMax is the maximum size of a file with a certificate, in bytes. Such a file has up to 20 KB.
+const bundleMax = 256 << 10
+
+// ListCertificates lists the certificates for the domains of apps, and the domains that have none.
+func (s *Server) ListCertificates(ctx context.Context, _ *pb.ListCertificatesRequest) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	list := certificateWaiting(v, s.cfg.Now())
+	for r := range v.Certificates() {
+		list = append(list, r.Info())
+	}
+	slices.SortFunc(list, func(a, b api.Certificate) int { return cmp.Compare(a.ID, b.ID) })
+	return documents(list, nil)
+}
+
+// certificateWaiting lists the domains for which the rack has not requested a certificate yet.
+func certificateWaiting(v *state.View, now time.Time) []api.Certificate {
+	_, asks := v.Certifier()
+	list := []api.Certificate{}
+	hosts, _ := certificates.Hosts(v, now)
+	for _, host := range hosts {
+		if _, known := v.Certificate(host); known {
+			continue
+		}
+		c := api.Certificate{ID: host, Hosts: []string{host}, Automatic: true}
+		switch {
+		case !asks:
+			c.Problem = "the rack has no authority to request it from; set one: slipway certs authority set"
+		case strings.HasPrefix(host, "*.") && certificates.ProviderOf(v, host) == nil:
+			c.Problem = certificates.WildcardProblem
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// PutCertificate stores a certificate from a file. It replaces the imported one with the same host names.
+func (s *Server) PutCertificate(ctx context.Context, r *pb.PutCertificateRequest) (*pb.Document, error) {
+	if err := s.checkCertificates(); err != nil {
+		return nil, pb.Error(err)
+	}
+	if n := len(r.GetPem()); n > bundleMax {
+		return nil, pb.Error(api.Errorf(api.CodeExhausted,
+			"the file has %d bytes, the limit is %d; leave only the certificate, its chain and its key", n, bundleMax))
+	}
+	b, err := bundle.Read(r.GetPem(), r.GetPassword(), s.cfg.Now())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	record := state.Certificate{
+		ID: importedID(b.Hosts), Hosts: b.Hosts, Chain: b.Chain, Issuer: b.Issuer, From: b.From, Until: b.Until,
+	}
+	if err := s.secrets.SealCertificate(&record, b.Key); err != nil {
+		return nil, pb.Error(err)
+	}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", state.PutCertificate{Certificate: record})
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(record.Info(), nil)
+}
+
+// importedID returns the ID of an imported certificate. It is the same for the same hosts, and never a host name, which
+// is the ID of a certificate that the rack requests.
+func importedID(hosts []string) string {
+	id := "imported:" + strings.TrimPrefix(hosts[0], "*.")
+	if len(hosts) == 1 && !strings.HasPrefix(hosts[0], "*.") {
+		return id
+	}
+	sum := sha256.Sum256([]byte(strings.Join(hosts, "\n")))
+	return id + ":" + hex.EncodeToString(sum[:3])
+}
+
+// RemoveCertificate removes a certificate.
+func (s *Server) RemoveCertificate(ctx context.Context, r *pb.CertificateRequest) (*pb.Empty, error) {
+	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", state.RemoveCertificate{ID: r.GetId()})
+	return done(err)
+}
+
+// RenewCertificate makes the rack request a certificate at once.
+func (s *Server) RenewCertificate(ctx context.Context, r *pb.CertificateRequest) (*pb.Empty, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if _, ok := v.Certifier(); !ok {
+		return nil, pb.Error(errNoAuthority(api.CodeConflict))
+	}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", state.RenewCertificate{ID: r.GetId()})
+	return done(err)
+}
+
+// UseCertificate makes the routers prefer a certificate for the domains of a service.
+func (s *Server) UseCertificate(ctx context.Context, r *pb.UseCertificateRequest) (*pb.Empty, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	_, spec, err := findService(v, a, r.GetService())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	c, known := v.Certificate(r.GetId())
+	if known && !slices.ContainsFunc(spec.Domains, func(host string) bool { return certificates.Covers(c, host) }) {
+		return nil, pb.Error(api.Errorf(api.CodeInvalid, "certificate %s is for %s, and service %s has other domains: %s",
+			c.ID, strings.Join(c.Hosts, ", "), spec.Name, cmp.Or(strings.Join(spec.Domains, ", "), "none")))
+	}
+	use := state.UseCertificate{Key: api.ServiceKey{App: a.Name, Service: spec.Name}, ID: r.GetId()}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", use)
+	return done(err)
+}
+
+// checkCertificates returns an error if the rack cannot store certificates yet.
+func (s *Server) checkCertificates() error {
+	if v := s.cfg.Store.View(); v.Format() < state.FormatCertificates {
+		return api.Errorf(api.CodeConflict,
+			"the rack has format %d, and certificates for apps need format %d; finish the upgrade first: slipway rack upgrade",
+			v.Format(), state.FormatCertificates)
+	}
+	return nil
+}
+
+// checkCertificates returns an error if a service names a certificate that nobody has imported.
+func checkCertificates(v *state.View, services []api.ServiceSpec) error {
+	var imported []string
+	for c := range v.Certificates() {
+		if !c.Automatic {
+			imported = append(imported, c.ID)
+		}
+	}
+	for _, s := range services {
+		if s.Certificate == "" || slices.Contains(imported, s.Certificate) {
+			continue
+		}
+		has := "has no imported certificates"
+		if len(imported) > 0 {
+			has = "has " + strings.Join(imported, ", ")
+		}
+		return api.Errorf(api.CodeInvalid,
+			"service %s: certificate.id %q is no imported certificate; the rack %s; to import one: slipway certs import",
+			s.Name, s.Certificate, has)
+	}
+	return nil
+}

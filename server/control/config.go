@@ -1,0 +1,198 @@
+package control
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/api/managed"
+	"slipway/api/pb"
+	"slipway/api/pools"
+	"slipway/durable/history"
+	"slipway/raftstore"
+	"slipway/raftstore/state"
+	"slipway/server/lookup"
+)
+
+// Images is the part of the registry that exports and imports need.
+type Images interface {
+	// Load stores the images of an archive under a repository.
+	Load(ctx context.Context, repo string, archive io.Reader) ([]LoadedImage, error)
+	// Save prepares an archive of images. The keys are their tags in the archive.
+	Save(ctx context.Context, repo string, images map[string]api.Image) (ImageArchive, error)
+	// Shared lists the images that belong to no app. Tag gives one a name.
+	Shared(ctx context.Context) ([]api.SharedImage, error)
+	Tag(ctx context.Context, repo, tag, digest string) error
+}
+
+// LoadedImage is an image from an archive, with its tags there.
+type LoadedImage struct {
+	Tags  []string
+	Image api.Image
+}
+
+// ImageArchive is a file to be written.
+type ImageArchive interface {
+	Size() int64 // bytes
+	Write(ctx context.Context, w io.Writer) error
+}
+
+// Backups reads the backups of resources.
+type Backups interface {
+	// Copy writes the whole dump of a backup, or returns an error.
+	Copy(ctx context.Context, b *api.Backup, w io.Writer) error
+	// Restore loads a backup into a resource, and replaces the data there.
+	Restore(ctx context.Context, b *api.Backup, into api.ServiceKey) error
+	// CheckStore checks that a bucket can store backups. It returns what the operator may want to change there.
+	CheckStore(ctx context.Context, s *state.BackupStore) (notes []string, err error)
+}
+
+// Scheduler answers questions about placement in one state, with the same code that decides it.
+type Scheduler interface {
+	Explain(v *state.View, k api.ServiceKey) (api.Explanation, error)
+	WhyNot(v *state.View, k api.ServiceKey, node api.NodeID) (api.WhyNot, error)
+	WhatIf(v *state.View, c api.Change, now time.Time, ids *api.IDs) (api.WhatIf, error)
+	Capacity(v *state.View) []api.Capacity
+}
+
+// Members knows the servers of the rack, as the leader sees them.
+type Members interface {
+	// Servers describes them.
+	Servers() ([]api.Server, error)
+	// RemoveServer removes a server from the rack. The entry says who wants it, and why.
+	RemoveServer(ctx context.Context, id string, as state.Entry) error
+}
+
+// Store is the part of the replicated state that control needs.
+type Store interface {
+	Propose(ctx context.Context, e state.Entry) (state.Result, error)
+	// View returns the newest state that this server knows.
+	View() *state.View
+	// Linearizable returns a state with every write that was acknowledged before the call.
+	Linearizable(ctx context.Context) (*state.View, error)
+	// Next returns a view whose index is above after, as soon as there is one.
+	Next(ctx context.Context, after uint64) (*state.View, error)
+	// Subscribe returns a view and all updates after it, until ctx ends.
+	Subscribe(ctx context.Context) (*state.View, <-chan raftstore.Update)
+}
+
+// Objects keeps uploaded sources.
+type Objects interface {
+	// Put stores what r delivers, at most limit bytes, and returns its digest and size.
+	Put(ctx context.Context, r io.Reader, limit api.Bytes) (string, api.Bytes, error)
+	Has(digest string) bool
+	Open(ctx context.Context, digest string) (io.ReadCloser, error)
+}
+
+// Stream is an open stream to an agent.
+type Stream = interface {
+	Send(f *pb.Frame) error
+	// Recv returns the next frame from the agent, or io.EOF after the last.
+	Recv() (*pb.Frame, error)
+}
+
+// ServerNode comes before the ID of a server where a node could be: servers answer questions about what they log and
+// measure.
+const ServerNode = "server/"
+
+// Machines returns the nodes and servers that may have lines of the rack itself, sorted.
+func Machines(v *state.View) (list []api.NodeID) {
+	for n := range v.Nodes() {
+		if n.Status == api.NodeReady {
+			list = append(list, n.ID)
+		}
+	}
+	for s := range v.Servers() {
+		if s.Registry != "" {
+			list = append(list, api.NodeID(ServerNode+s.ID))
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// Agents opens streams to the agents of nodes. A stream ends with its context.
+type Agents interface {
+	OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (Stream, error)
+}
+
+// Callers identifies callers and knows their rights.
+type Callers interface {
+	// Actor is the name that commands are recorded under.
+	Actor(ctx context.Context) string
+	// Visible reports whether the caller may see the app.
+	Visible(ctx context.Context, app api.AppName) bool
+	// CanExec reports whether the caller may run commands in processes, and so see their environment.
+	CanExec(ctx context.Context) bool
+	// IsAdmin reports whether the caller may change the rack.
+	IsAdmin(ctx context.Context) bool
+	// Pass returns the IDs of the caller's token and of its pass for the console; "" if it has none. A link is a pass that
+	// can only be exchanged for another one.
+	Pass(ctx context.Context) (token, pass string, link bool)
+	// NewToken creates the secret of a token, and returns it with the hash that the rack stores.
+	NewToken() (secret string, hash []byte)
+}
+
+// Config configures a Server. SourceMax, Version and Servers are optional.
+type Config struct {
+	Store   Store
+	Keyring Keyring
+	Objects Objects
+	Agents  Agents
+	Callers Callers
+	// Scheduler answers questions about placement.
+	Scheduler Scheduler
+	// Rand returns a random number.
+	Rand func() uint64
+	Now  func() time.Time
+	Log  *slog.Logger
+	// SourceMax limits the size of an uploaded source; 0 means 2 GiB.
+	SourceMax api.Bytes
+	// Version is the version that this server reports.
+	Version string
+	// AllowPrivileged accepts services that can take over their node. Nodes must allow them too.
+	AllowPrivileged bool
+	// Servers returns the number of servers in the rack; nil means one. Members knows them; nil knows none.
+	Servers func() int
+	Members Members
+	// Backup writes all that is needed to restore the rack, encrypted; nil writes nothing.
+	Backup func(ctx context.Context, w io.Writer, passphrase string) error
+	// NewAuthority creates an authority to replace the one that signs; nil cannot.
+	NewAuthority func() (state.Authority, error)
+	// SpreadImage copies an image to the servers, and returns when a majority has it. It is nil for a rack with one
+	// server.
+	SpreadImage func(ctx context.Context, app api.AppName, digest string) error
+	// ImageVolumes returns the paths that an image declares with VOLUME. It may be nil.
+	ImageVolumes func(ctx context.Context, image api.Image) ([]string, error)
+	// Images is the registry of the rack, or nil if there is none.
+	Images Images
+	// ImageEnv returns the variables that an image in the registry sets. It may be nil.
+	ImageEnv func(ctx context.Context, repo, digest string) ([]string, error)
+	// Loads returns the recently measured load of processes. It may be nil.
+	Loads func() map[api.ProcessID]api.Load
+	// Balancers returns what routers reported last about their TCP and UDP ports. It may be nil.
+	Balancers func() map[api.NodeID][]api.BalancerStatus
+	// History reads the metrics of this server. It may be nil.
+	History func(history.Query, func([]history.Series) error) error
+	// Canaries returns what routers counted of each canary. It may be nil.
+	Canaries func() map[api.CanaryID]api.CanaryCount
+	// Backups reads the backups of resources. It is nil if there are none.
+	Backups Backups
+	// CheckProvider checks whether a pool may get machines this way. NextOf returns what the rack will do next in a pool,
+	// and why. Both may be nil.
+	CheckProvider func(context.Context, api.PoolName, *pools.Growth) error
+	NextOf        func(api.PoolName) string
+	// CheckTargets checks whether AWS has target groups that can get nodes. It may be nil.
+	CheckTargets func(ctx context.Context, groups []string) error
+	// AWSNumber asks AWS for the number of an account, with its secret key. If it is nil, nobody asks.
+	AWSNumber func(ctx context.Context, at managed.Account, secret string) (string, error)
+	// AWSValues asks AWS for what references in an environment stand for.
+	AWSValues func(ctx context.Context, at managed.Account, secret string, references []string) (map[string]string, error)
+	// CheckDNSProvider checks the variables of a DNS provider.
+	CheckDNSProvider func(name string, variables map[string]string) error
+	// Resolver says where the domains of apps lead. Nil looks up nothing.
+	Resolver lookup.Resolver
+}

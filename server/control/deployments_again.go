@@ -1,0 +1,92 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// goBack creates a new release with the build and the environment of an old one, and deploys it.
+func (s *Server) goBack(ctx context.Context, old *api.Release, req request) error {
+	if err := checkPlaces(s.cfg.Store.View(), old, ""); err != nil {
+		return err
+	}
+	_, err := s.deployAgain(ctx, old, req, fmt.Sprintf("rollback to %s (v%d)", old.ID, old.Number), old.Services)
+	return err
+}
+
+// deployMoved deploys an app with the images of a build and another manifest, in which a resource is elsewhere. Its data must
+// be there.
+func (s *Server) deployMoved(
+	ctx context.Context, requestID string, b *api.Build, text string, name api.ResourceName,
+) (api.BuildID, error) {
+	images, own := maps.Clone(b.Images), name.Service()
+	client := own + api.ClientImage // the same image, with the programs of the database
+	images[own] = cmp.Or(images[own], images[client])
+	images[client] = images[own]
+	return s.createImported(ctx, b.App, requestID, archivedBuild{
+		Description: "moves " + string(name), GitSHA: b.GitSHA, Manifest: text, Pages: pagesOf(b.Services), moves: name,
+	}, images)
+}
+
+// deployOnceMore deploys a release again, with the services and resources that changed has. It does not check where the data of
+// resources are.
+func (s *Server) deployOnceMore(ctx context.Context, changed *api.Release, req request, why string) error {
+	_, err := s.deployAgain(ctx, changed, req, why, changed.Services)
+	return err
+}
+
+// deployStopped deploys a release again without any processes. The app keeps its environment and its volumes.
+func (s *Server) deployStopped(ctx context.Context, old *api.Release, req request) error {
+	services := slices.Clone(old.Services)
+	for i := range services {
+		spec := &services[i]
+		spec.Agent, spec.Scale = false, api.Scale{Ask: spec.Scale.Ask}
+	}
+	stopped := *old
+	stopped.Timers = nil
+	_, err := s.deployAgain(ctx, &stopped, req, fmt.Sprintf("%s (v%d), stopped", old.ID, old.Number), services)
+	return err
+}
+
+// deployAgain creates a new release like an old one, with these services, and deploys it.
+func (s *Server) deployAgain(
+	ctx context.Context, old *api.Release, req request, description string, services []api.ServiceSpec,
+) (*api.Deployment, error) {
+	release := *old
+	release.ID, release.Author, release.Description, release.Services = req.ids.Release(), req.actor, description, services
+	secrets, err := s.secrets.Release(old)
+	if err != nil {
+		return nil, err
+	}
+	if secrets.Resources, err = s.passwords(old.App, "", manifest.Options{}); err != nil {
+		return nil, err
+	}
+	if err := s.sealRelease(&release, secrets); err != nil {
+		return nil, err
+	}
+	if err := s.checkDeployable(&release); err != nil {
+		return nil, err
+	}
+	v := s.cfg.Store.View()
+	if err := s.checkHosts(ctx, v, release.App, release.Services); err != nil {
+		return nil, err
+	}
+	if _, err := s.propose(ctx, req, "release", state.CreateRelease{Release: release}); err != nil {
+		return nil, err
+	}
+	return s.deploy(ctx, req, "deployment", state.CreateDeployment{
+		AtOnce: v.Format() >= state.FormatCertificates,
+		Deployment: api.Deployment{
+			ID: req.ids.Deployment(), App: release.App, Release: release.ID, Author: req.actor,
+			// The migrations of old code ran long ago.
+			Hooked: slices.ContainsFunc(release.Services, func(s api.ServiceSpec) bool { return len(s.Hooks) > 0 }),
+		},
+	}, &release)
+}

@@ -1,0 +1,235 @@
+package control
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// newestParent is the parent that a caller names to start from the newest release, whichever is active.
+const newestParent = "newest"
+
+// envPlan is the effect of a changed environment on the existing releases. The new release has the build that was
+// deployed last, so that a changed variable never starts code that nobody promoted. If a newer release waits to be
+// promoted, it gets the change too, in a new release that becomes the newest one.
+type envPlan struct {
+	release    release // the new one, without its ID and author
+	env        map[string]string
+	parent     api.ReleaseID     // the release whose environment it is based on
+	parentEnv  map[string]string // that environment
+	pending    *api.Release      // nil for none
+	pendingEnv map[string]string // its environment, with what the caller sets
+	unchanged  bool              // nothing would change at all
+}
+
+// planEnv plans a change of the environment when base is the newest release.
+func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.SetEnvRequest) (next envPlan, err error) {
+	deployed, any := targetRelease(v, a)
+	build, env, origin := base, base, ""
+	switch r.GetParent() {
+	case newestParent:
+	case "":
+		if any {
+			build = deployed
+		}
+	default:
+		if env, err = findRelease(v, a, r.GetParent()); err != nil {
+			return next, err
+		}
+		build, origin = env, fmt.Sprintf(", from v%d", env.Number)
+	}
+	next.parent = env.ID
+	if next.parentEnv, err = s.releaseEnv(env); err != nil {
+		return next, err
+	}
+	if next.env, err = changedEnv(next.parentEnv, r); err != nil {
+		return next, err
+	}
+	next.release = release{
+		app: a.Name, build: build.Build, manifest: build.Manifest,
+		description: envDescription(next.parentEnv, next.env) + origin, lenient: true,
+	}
+	active, ok := v.Release(a.Release)
+	newer := base.ID != "" && (!ok || base.Number > active.Number)
+	succeeded := env.ID == base.ID && build.Build == base.Build // the new release itself replaces base
+	if newer && !succeeded && r.GetBuild() == "" {
+		if err := next.setPending(s, base, r); err != nil {
+			return next, err
+		}
+	}
+	return next, next.release.setBuild(v, a, r.GetBuild())
+}
+
+// setPending records the release that still waits to be promoted.
+func (n *envPlan) setPending(s *Server, waiting *api.Release, r *pb.SetEnvRequest) error {
+	env, err := s.releaseEnv(waiting)
+	if err != nil {
+		return err
+	}
+	n.pending, n.pendingEnv = waiting, maps.Clone(env)
+	if n.pendingEnv == nil {
+		n.pendingEnv = map[string]string{}
+	}
+	if !r.GetReplace() {
+		maps.Copy(n.pendingEnv, r.GetSet())
+	}
+	n.unchanged = maps.Equal(n.parentEnv, n.env) && maps.Equal(n.pendingEnv, env)
+	return nil
+}
+
+// targetRelease returns the release that the app should run: that of the deployment in progress, or else the active
+// one.
+func targetRelease(v *state.View, a *api.App) (*api.Release, bool) {
+	if d, ok := v.Deployment(a.Deployment); ok && d.Status == api.DeployRunning && !d.Cancel {
+		return v.Release(d.Release)
+	}
+	return v.Release(a.Release)
+}
+
+// existingRelease returns an existing release that is the same as what the change would create: the newest one or, if
+// nothing would change at all, the target release.
+func (s *Server) existingRelease(
+	v *state.View, a *api.App, base *api.Release, next envPlan,
+) (*api.Release, bool, error) {
+	like := base
+	if next.unchanged {
+		like, _ = targetRelease(v, a)
+	}
+	if like == nil || like.ID == "" || like.Build != next.release.build {
+		return nil, false, nil
+	}
+	if like.ID == next.parent { // whose environment is decrypted already
+		return like, maps.Equal(next.parentEnv, next.env), nil
+	}
+	env, err := s.releaseEnv(like)
+	return like, err == nil && maps.Equal(env, next.env), err
+}
+
+// rebasedRelease creates the release that comes after made and replaces the pending one. env is the newest environment.
+func (s *Server) rebasedRelease(
+	next envPlan, made api.ReleaseID, author string, env map[string]string,
+) (*api.Release, error) {
+	waits := next.pending
+	old, err := s.releaseEnv(waits)
+	if err != nil {
+		return nil, err
+	}
+	env = rebase(next.pendingEnv, next.parentEnv, env)
+	r, err := s.compile(release{
+		id: rebasedID(made), app: waits.App, build: waits.Build, manifest: waits.Manifest, author: author,
+		description: fmt.Sprintf("%s, with the build of v%d", envDescription(old, env), waits.Number), lenient: true,
+	}, env)
+	if err != nil {
+		return nil,
+			fmt.Errorf("release %s (v%d) is not promoted yet, and is not valid with this environment; to give it up, run: slipway releases create-from --use-active-release-build -a %s: %w",
+				waits.ID, waits.Number, waits.App, err)
+	}
+	return r, nil
+}
+
+// rebasePending makes the pending release the newest one again, with what has changed since. made is the
+// release that was created after it.
+func (s *Server) rebasePending(ctx context.Context, req request, next envPlan, made api.ReleaseID) error {
+	if next.pending == nil {
+		return nil
+	}
+	return s.retryConflicts(ctx, func(try string) (overtaken bool, err error) {
+		v, a, err := s.readApp(ctx, string(next.release.app))
+		if err != nil {
+			return false, err
+		}
+		newest, _ := newestRelease(v, a.Name)
+		if _, done := v.Release(rebasedID(made)); done || newest.Build != next.release.build {
+			return false, nil // the newest release has another build now
+		}
+		env, err := s.releaseEnv(newest)
+		if err != nil {
+			return false, err
+		}
+		r, err := s.rebasedRelease(next, made, req.actor, env)
+		if err != nil {
+			return false, err
+		}
+		_, err = s.propose(ctx, req, "carry/"+try, state.CreateRelease{Release: *r, Base: &newest.ID})
+		return s.baseChanged(ctx, err, a.Name, newest.ID), err
+	})
+}
+
+// rebasedID returns the ID of the release that rebasePending creates after made. It depends only on made, so others can
+// find it.
+func rebasedID(made api.ReleaseID) api.ReleaseID {
+	sum := sha256.Sum256([]byte(made))
+	return api.NewIDs(binary.BigEndian.Uint64(sum[:])).Release()
+}
+
+// rebase applies to env what changed between from and to.
+func rebase(env, from, to map[string]string) map[string]string {
+	out := maps.Clone(env)
+	for name, value := range to {
+		if old, was := from[name]; !was || old != value {
+			out[name] = value
+		}
+	}
+	for name := range from {
+		if _, is := to[name]; !is {
+			delete(out, name)
+		}
+	}
+	return out
+}
+
+// noRelease is what a caller names to create the first release of an app.
+const noRelease = "none"
+
+// baseOf returns the newest release of an app, or one without an ID if there is none. wanted is the release that it
+// must be: "" allows any, and noRelease means that there must be none.
+func baseOf(v *state.View, a *api.App, wanted string) (*api.Release, error) {
+	newest, exists := newestRelease(v, a.Name)
+	if !exists {
+		newest = &api.Release{App: a.Name}
+	}
+	if wanted == "" || wanted == noRelease && !exists {
+		return newest, nil
+	}
+	if wanted != noRelease {
+		named, err := findRelease(v, a, wanted)
+		if err != nil {
+			return nil, err
+		}
+		if named.ID == newest.ID || rebasedID(named.ID) == newest.ID && before(v, newest).ID == named.ID {
+			return newest, nil
+		}
+	}
+	return nil, api.Errorf(api.CodeConflict,
+		"the newest release of app %q is %s (v%d) and not %s: somebody changed the app meanwhile; nothing was set; see: slipway releases -a %s",
+		a.Name, newest.ID, newest.Number, wanted, a.Name)
+}
+
+// before returns the release that was the newest one of its app when made was created.
+func before(v *state.View, made *api.Release) *api.Release {
+	for r := range v.Releases(made.App) {
+		if r.Number < made.Number {
+			return r
+		}
+	}
+	return &api.Release{App: made.App}
+}
+
+// baseChanged reports whether a release was refused because base is no longer the newest one of the app.
+func (s *Server) baseChanged(ctx context.Context, refused error, app api.AppName, base api.ReleaseID) bool {
+	if api.CodeOf(refused) != api.CodeConflict {
+		return false
+	}
+	v, err := s.read(ctx)
+	if err != nil {
+		return false
+	}
+	newest, ok := newestRelease(v, app)
+	return ok && newest.ID != base
+}

@@ -1,0 +1,319 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"slipway/api"
+	"slipway/api/endpoint"
+	"slipway/api/pb"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// Limits of the questions that nodes are asked about drains. A test waits longer, because it connects to the target.
+const (
+	drainAnswerMax = 3 * time.Second
+	drainTestMax   = 20 * time.Second
+	drainAsksMax   = 64 // at the same time
+)
+
+// drainTargetMax limits the URL, the headers and the roots of a drain together, in bytes. Every node gets them.
+const drainTargetMax = 64 << 10
+
+// ListDrains lists the drains, with what each node says about them.
+func (s *Server) ListDrains(ctx context.Context, _ *pb.ListDrainsRequest) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	list := allDrains(v)
+	if len(list) == 0 {
+		return documents(list, nil)
+	}
+	answers := s.askAboutDrains(ctx, v, "", drainAnswerMax)
+	for i := range list {
+		list[i].Nodes = drainStatuses(answers, list[i].Name)
+		list[i].DrainCounts = sumDrain(list[i].Nodes)
+	}
+	return documents(list, nil)
+}
+
+// allDrains returns the drains that somebody added, and then those that come from manifests.
+func allDrains(v *state.View) []api.Drain {
+	list := []api.Drain{}
+	for r := range v.Drains() {
+		list = append(list, api.Drain{Name: r.Name, App: r.App, URL: r.URL, Created: r.Created, Rack: r.Rack})
+	}
+	for a := range v.Apps() {
+		if r, ok := v.Release(v.TargetRelease(a)); ok {
+			for _, d := range r.Drains {
+				list = append(list, d.Drain(a.Name))
+			}
+		}
+	}
+	return list
+}
+
+// drainAnswer is what a node says about its drains, by name.
+type drainAnswer struct {
+	node   *api.Node
+	drains map[string]api.DrainCounts
+	err    error
+}
+
+// askAboutDrains asks all nodes for what their drains have done. With test, they send a line through the drain of that
+// name, and answer only for it.
+func (s *Server) askAboutDrains(ctx context.Context, v *state.View, test string, limit time.Duration) []drainAnswer {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var answers []drainAnswer
+	for n := range v.Nodes() {
+		answers = append(answers, drainAnswer{node: n})
+	}
+	for d := range v.Drains() {
+		if d.Rack {
+			answers = append(answers, drainServers(v)...)
+			break
+		}
+	}
+	var asks errgroup.Group
+	asks.SetLimit(drainAsksMax)
+	for i := range answers {
+		a := &answers[i]
+		if a.node.Status == api.NodeDown {
+			a.err = errors.New("the node is down")
+			continue
+		}
+		asks.Go(func() error {
+			a.drains, a.err = s.askNodeAboutDrains(ctx, a.node.ID, test)
+			return nil
+		})
+	}
+	_ = asks.Wait() // each answer has its own error
+	return answers
+}
+
+// drainServers returns the servers to ask, as nodes. They run the drains that send their own lines.
+func drainServers(v *state.View) (list []drainAnswer) {
+	for s := range v.Servers() {
+		list = append(list,
+			drainAnswer{node: &api.Node{ID: api.NodeID(ServerNode + s.ID), Name: "server " + s.Called()}})
+	}
+	return list
+}
+
+func (s *Server) askNodeAboutDrains(
+	ctx context.Context, node api.NodeID, test string,
+) (map[string]api.DrainCounts, error) {
+	stream, err := s.cfg.Agents.OpenStream(ctx, node, &pb.Open{Kind: "drains", Query: pb.Marshal(test)})
+	if err != nil {
+		return nil, err
+	}
+	f, err := stream.Recv()
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the node does not answer: %w", pb.FromError(err))
+	case f.GetFailure() != nil:
+		return nil, errors.New(f.GetFailure().GetMessage())
+	}
+	return pb.Unmarshal[map[string]api.DrainCounts](f.GetAnswer())
+}
+
+// drainStatuses returns the answers about one drain, sorted by node.
+func drainStatuses(answers []drainAnswer, name string) []api.DrainStatus {
+	list := []api.DrainStatus{}
+	for _, a := range answers {
+		status := api.DrainStatus{Node: a.node.ID, Name: a.node.Name}
+		counts, runs := a.drains[name]
+		if !runs && strings.HasPrefix(string(a.node.ID), ServerNode) {
+			continue // an agent in the same process has its lines
+		}
+		switch {
+		case a.err != nil:
+			status.Problem = a.err.Error()
+		case !runs:
+			status.Problem = "the node has not started the drain yet"
+		default:
+			status.DrainCounts = counts
+		}
+		list = append(list, status)
+	}
+	slices.SortFunc(list, func(a, b api.DrainStatus) int { return cmp.Compare(a.Node, b.Node) })
+	return list
+}
+
+// sumDrain adds up what the nodes say. The problem is that of the first node that has one.
+func sumDrain(nodes []api.DrainStatus) (sum api.DrainCounts) {
+	troubled := 0
+	for _, n := range nodes {
+		sum.Sent += n.Sent
+		sum.Waiting += n.Waiting
+		sum.Dropped += n.Dropped
+		if n.Problem != "" {
+			troubled++
+			sum.Problem = cmp.Or(sum.Problem, n.Problem)
+		}
+	}
+	if troubled > 0 && len(nodes) > 1 {
+		sum.Problem = fmt.Sprintf("%d of %d nodes: %s", troubled, len(nodes), sum.Problem)
+	}
+	return sum
+}
+
+// PutDrain stores a drain. It does not connect to the target; the nodes do.
+func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Document, error) {
+	target, err := pb.Unmarshal[api.DrainTarget](r.GetTarget())
+	if err == nil {
+		err = s.checkDrain(r, &target)
+	}
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	record := state.LogDrain{Name: r.GetName(), App: api.AppName(r.GetApp()), URL: endpoint.Public(target), Rack: r.GetRack()}
+	if record.Name == "" {
+		record.Name = freeDrainName(v, &target)
+	}
+	if err := api.CheckName("drain", record.Name); err != nil {
+		return nil, pb.Error(err)
+	}
+	if record.App != "" && record.Rack {
+		return nil, pb.Error(api.Errorf(api.CodeInvalid,
+			"the lines of the rack belong to no app; add another drain for them"))
+	}
+	if record.App != "" {
+		if _, err := s.findApp(ctx, v, r.GetApp()); err != nil {
+			return nil, pb.Error(err)
+		}
+	}
+	if err := s.secrets.SealDrain(&record, target); err != nil {
+		return nil, pb.Error(err)
+	}
+	res, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "drain", state.PutLogDrain{Drain: record})
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	stored := api.Drain{Name: res.Value, App: record.App, URL: record.URL, Rack: record.Rack}
+	for d := range s.cfg.Store.View().Drains() {
+		if d.Name == stored.Name {
+			stored.Created = d.Created // that of the drain which this one replaces
+		}
+	}
+	return document(stored, nil)
+}
+
+// checkDrain checks what the caller says about a drain.
+func (s *Server) checkDrain(r *pb.PutDrainRequest, target *api.DrainTarget) error {
+	if v := s.cfg.Store.View(); v.Format() < state.FormatCertificates {
+		return api.Errorf(api.CodeConflict,
+			"the rack has format %d, and drains need format %d; finish the upgrade first: slipway rack upgrade",
+			v.Format(), state.FormatCertificates)
+	}
+	if n := len(r.GetTarget()); n > drainTargetMax {
+		return api.Errorf(api.CodeExhausted,
+			"the URL, headers and certificates of the drain have %d bytes, the limit is %d", n, drainTargetMax)
+	}
+	if _, err := endpoint.Of(*target); err != nil {
+		return err
+	}
+	return checkRoots(target.Roots)
+}
+
+// freeDrainName returns a name for a drain without one: that of the target's host, with a number if it is taken.
+func freeDrainName(v *state.View, target *api.DrainTarget) string {
+	taken := map[string]bool{}
+	for r := range v.Drains() {
+		taken[r.Name] = true
+	}
+	const numbered = len("-99")
+	e, _ := endpoint.Of(*target) // checked before
+	host, _, err := net.SplitHostPort(e.Address)
+	if err != nil {
+		_, host, _ = strings.Cut(endpoint.Public(*target), "://")
+		host, _, _ = strings.Cut(host, "/")
+	}
+	name := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
+			return r
+		}
+		return '-'
+	}, strings.ToLower(host))
+	name = strings.Trim(name[:min(len(name), api.NameMax-numbered)], "-")
+	if api.CheckName("drain", name) != nil {
+		name = "logs" // an IP address, for example
+	}
+	free := name
+	for n := 2; taken[free]; n++ {
+		free = fmt.Sprintf("%s-%d", name, n)
+	}
+	return free
+}
+
+// RemoveDrain removes a drain.
+func (s *Server) RemoveDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Empty, error) {
+	for _, d := range allDrains(s.cfg.Store.View()) {
+		if d.Name == r.GetName() && d.Resource != "" {
+			return nil, pb.Error(api.Errorf(api.CodeConflict,
+				"drain %s comes from the resource %s in the manifest of %s; remove it there, and deploy the app",
+				d.Name, d.Resource, d.App))
+		}
+	}
+	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "drain", state.RemoveLogDrain{Name: r.GetName()})
+	return done(err)
+}
+
+// TestDrain makes every node send one line to the target of a drain, over a connection of its own.
+func (s *Server) TestDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	var known []string
+	for _, d := range allDrains(v) {
+		known = append(known, d.Name)
+	}
+	if !slices.Contains(known, r.GetName()) {
+		return nil, pb.Error(api.NotFoundSee("drain", r.GetName(), known, "slipway drains"))
+	}
+	return documents(drainStatuses(s.askAboutDrains(ctx, v, r.GetName(), drainTestMax), r.GetName()), nil)
+}
+
+// drains returns the drains that come from the resources of a manifest, and their targets. A drain that the newest
+// release has too goes on where it is.
+func (s *Server) drains(
+	app api.AppName, m *manifest.Manifest,
+) ([]api.ReleaseDrain, map[api.ResourceName]api.DrainTarget) {
+	v := s.cfg.Store.View()
+	if v.Format() < state.FormatCertificates {
+		return nil, nil
+	}
+	newest, ok := newestRelease(v, app)
+	if !ok {
+		newest = &api.Release{}
+	}
+	var list []api.ReleaseDrain
+	targets := map[api.ResourceName]api.DrainTarget{}
+	for _, r := range m.Resources {
+		if r.Drain == nil {
+			continue
+		}
+		d := api.ReleaseDrain{Resource: r.Name, URL: endpoint.Public(*r.Drain), Created: s.cfg.Now()}
+		if i := slices.IndexFunc(newest.Drains, func(o api.ReleaseDrain) bool { return o.Resource == d.Resource }); i >= 0 {
+			d.Created = newest.Drains[i].Created
+		}
+		list, targets[r.Name] = append(list, d), *r.Drain
+	}
+	return list, targets
+}

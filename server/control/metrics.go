@@ -1,0 +1,200 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"slipway/api"
+	"slipway/api/pb"
+)
+
+const (
+	// samplesMax limits the memory of one query: a sample needs 16 bytes while it is collected, and as much while it is
+	// computed with. atOnce is how many queries run at the same time.
+	samplesMax = 5_000_000
+	atOnce     = 4
+	queryMax   = time.Minute
+	// lookback is how long the last value of a series counts: an ended process must not be in a sum for minutes.
+	lookback = time.Minute
+	// pointsMax is the highest number of steps in a range, as in Prometheus.
+	pointsMax = 11_000
+)
+
+// promQL evaluates queries about metrics.
+type promQL struct {
+	engine *promql.Engine
+	parser parser.Parser
+	turns  chan struct{}
+}
+
+func newPromQL() promQL {
+	p := parser.NewParser(parser.Options{})
+	return promQL{
+		parser: p, turns: make(chan struct{}, atOnce),
+		engine: promql.NewEngine(promql.EngineOpts{
+			Logger: slog.New(slog.DiscardHandler), MaxSamples: samplesMax, Timeout: queryMax, LookbackDelta: lookback,
+			EnableAtModifier: true, EnableNegativeOffset: true, Parser: p,
+			NoStepSubqueryIntervalFn: func(int64) int64 { return lookback.Milliseconds() },
+		}),
+	}
+}
+
+// QueryMetrics answers a query about the metrics that the caller may see: those of its apps, and those without an app
+// if it may see all.
+func (s *Server) QueryMetrics(ctx context.Context, r *pb.MetricsRequest) (*pb.Document, error) {
+	q, err := pb.Unmarshal[api.MetricsQuery](r.GetQuery())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	select {
+	case s.promQL.turns <- struct{}{}:
+		defer func() { <-s.promQL.turns }()
+	case <-ctx.Done():
+		return nil, pb.Error(api.Errorf(api.CodeUnavailable, "the rack is busy with other queries about metrics: %w",
+			context.Cause(ctx)))
+	}
+	c := &collector{Server: s, ctx: ctx, app: api.AppName(r.GetApp())}
+	answer, err := s.answerQuery(ctx, c, q)
+	if err != nil {
+		return nil, pb.Error(queryError(ctx, err))
+	}
+	return document(answer, nil)
+}
+
+func (s *Server) answerQuery(ctx context.Context, c *collector, q api.MetricsQuery) (*api.MetricsAnswer, error) {
+	if q.Names {
+		matchers, err := s.promQL.parser.ParseMetricSelector(q.Query)
+		if err != nil {
+			return nil, err
+		}
+		return c.names(q, matchers)
+	}
+	if q.From.IsZero() {
+		query, err := s.promQL.engine.NewInstantQuery(ctx, c, nil, q.Query, q.To)
+		return queryResult(ctx, query, err)
+	}
+	switch {
+	case q.Step <= 0:
+		return nil, api.Errorf(api.CodeInvalid, "the step of the query is %s; it must be above 0", q.Step)
+	case q.To.Before(q.From):
+		return nil, api.Errorf(api.CodeInvalid, "the query ends before it begins")
+	case q.To.Sub(q.From)/q.Step >= pointsMax:
+		return nil, api.Errorf(api.CodeExhausted, "the query has over %d steps; choose a longer step or a shorter time",
+			pointsMax)
+	}
+	query, err := s.promQL.engine.NewRangeQuery(ctx, c, nil, q.Query, q.From, q.To, q.Step)
+	return queryResult(ctx, query, err)
+}
+
+// queryResult runs a query and converts what it returns.
+func queryResult(ctx context.Context, q promql.Query, err error) (*api.MetricsAnswer, error) {
+	if err != nil {
+		return nil, err
+	}
+	defer q.Close()
+	res := q.Exec(ctx)
+	if res.Err != nil {
+		return nil, res.Err
+	}
+	out := &api.MetricsAnswer{Type: string(res.Value.Type()), Series: []api.MetricsSeries{}}
+	for _, w := range res.Warnings {
+		out.Warnings = append(out.Warnings, w.Error())
+	}
+	point := func(at int64, value float64) api.MetricsPoint {
+		return api.MetricsPoint{At: time.UnixMilli(at), Value: value}
+	}
+	switch v := res.Value.(type) {
+	case promql.String:
+		out.Text = v.V
+	case promql.Scalar:
+		out.Series = append(out.Series, api.MetricsSeries{Points: []api.MetricsPoint{point(v.T, v.V)}})
+	case promql.Vector:
+		for _, s := range v {
+			out.Series = append(out.Series,
+				api.MetricsSeries{Labels: s.Metric.Map(), Points: []api.MetricsPoint{point(s.T, s.F)}})
+		}
+	case promql.Matrix:
+		for _, s := range v {
+			one := api.MetricsSeries{Labels: s.Metric.Map()}
+			for _, p := range s.Floats {
+				one.Points = append(one.Points, point(p.T, p.F))
+			}
+			out.Series = append(out.Series, one)
+		}
+	}
+	return out, nil
+}
+
+// queryError says whose fault an error is.
+func queryError(ctx context.Context, err error) error {
+	if _, ours := errors.AsType[*api.Error](err); ours || ctx.Err() != nil {
+		return err
+	}
+	if _, many := errors.AsType[promql.ErrTooManySamples](err); many {
+		return tooMany()
+	}
+	if _, late := errors.AsType[promql.ErrQueryTimeout](err); late {
+		return api.Errorf(api.CodeExhausted, "the query takes longer than %s; choose fewer series or a shorter time",
+			queryMax)
+	}
+	return api.Errorf(api.CodeInvalid, "the query cannot be answered: %w", err)
+}
+
+func tooMany() error {
+	return api.Errorf(api.CodeExhausted, "the query reads more than %d values; choose fewer series or a shorter time",
+		samplesMax)
+}
+
+const (
+	// freshMax is how old a value may be that the rack acts on. There is one every 10 to 15 seconds.
+	freshMax = 40 * time.Second
+	valueMax = 8 * time.Second
+)
+
+// MetricValue answers a query of the rack itself about the metrics of one app, which must lead to one number.
+// Everything else is an error, also a result without a part of the nodes: it would be too low.
+func (s *Server) MetricValue(ctx context.Context, app api.AppName, query string) (float64, error) {
+	return s.queryValue(ctx, app, query, nil)
+}
+
+// CanaryValue is MetricValue for a query that sees, of the processes of a service, only some.
+func (s *Server) CanaryValue(
+	ctx context.Context, key api.ServiceKey, copies []api.ProcessID, query string,
+) (float64, error) {
+	return s.queryValue(ctx, key.App, query, func(pairs []string) bool {
+		process := api.ProcessID(label(pairs, "process"))
+		return process != "" && label(pairs, "service") == string(key.Service) && !slices.Contains(copies, process)
+	})
+}
+
+func (s *Server) queryValue(
+	ctx context.Context, app api.AppName, query string, hidden func(pairs []string) bool,
+) (float64, error) {
+	ctx, cancel := context.WithTimeout(ctx, valueMax)
+	defer cancel()
+	c := &collector{Server: s, ctx: ctx, app: app, own: true, hidden: hidden}
+	q, err := s.promQL.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax), query, s.cfg.Now())
+	answer, err := queryResult(ctx, q, err)
+	switch {
+	case err != nil:
+		return 0, queryError(ctx, err)
+	case c.missing != nil: // other warnings are only advice, such as on the name of a counter
+		return 0, api.Errorf(api.CodeUnavailable, "%w", c.missing)
+	case len(answer.Series) == 0:
+		return 0, api.Errorf(api.CodeNotFound, "%s has no value of the last %s", query, freshMax)
+	case len(answer.Series) > 1 || len(answer.Series[0].Points) != 1:
+		return 0, api.Errorf(api.CodeInvalid, "%s has %d values instead of one; use sum(…)", query, len(answer.Series))
+	}
+	value := answer.Series[0].Points[0].Value
+	if math.IsNaN(value) || math.IsInf(value, 0) {
+		return 0, api.Errorf(api.CodeInvalid, "%s is %v", query, value)
+	}
+	return value, nil
+}

@@ -1,0 +1,150 @@
+package control
+
+import (
+	"context"
+	"regexp"
+	"slices"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// ListNodes lists the nodes.
+func (s *Server) ListNodes(ctx context.Context, _ *pb.ListNodesRequest) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	nodes := []*api.Node{}
+	for n := range v.Nodes() {
+		nodes = append(nodes, s.shown(ctx, n))
+	}
+	return documents(nodes, nil)
+}
+
+// shown returns a node as the caller may see it: without its proof, and the volumes of other apps.
+func (s *Server) shown(ctx context.Context, stored *api.Node) *api.Node {
+	n := *stored
+	if n.ProofHash = ""; n.Disk != nil {
+		n.Disk = new(*n.Disk)
+		n.Disk.Oversized = slices.DeleteFunc(slices.Clone(n.Disk.Oversized), func(v api.OversizedVolume) bool {
+			return !s.cfg.Callers.Visible(ctx, v.App)
+		})
+	}
+	return &n
+}
+
+// GetNode describes a node, with those of its processes that belong to apps that the caller may see.
+func (s *Server) GetNode(ctx context.Context, r *pb.NodeRequest) (*pb.Document, error) {
+	v, n, err := s.readNode(ctx, r.GetNode())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	info := api.NodeInfo{Node: *s.shown(ctx, n), Used: v.Used(n.ID).Amount, Processes: []api.ProcessInfo{}}
+	for _, r := range v.VolumesOn(n.ID) {
+		if s.cfg.Callers.Visible(ctx, r.App) {
+			info.Volumes = append(info.Volumes, *r)
+		}
+	}
+	commands := s.commands(ctx, v)
+	for p := range v.ProcessesOn(n.ID) {
+		if s.cfg.Callers.Visible(ctx, p.App) {
+			one := processInfo(v, p)
+			one.Command = commands(p)
+			info.Processes = append(info.Processes, one)
+		}
+	}
+	return document(info, nil)
+}
+
+// UpdateNode changes the settings of a node that operators control.
+func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*pb.Document, error) {
+	_, n, err := s.readNode(ctx, r.GetNode())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	cmd := state.UpdateNode{Node: n.ID, Cordoned: r.Cordoned, Draining: r.Draining,
+		Label: r.GetLabels(), Unlabel: r.GetUnlabel()}
+	if r.Pool != nil {
+		pool := api.PoolName(r.GetPool())
+		if err := api.CheckName("pool", r.GetPool()); err != nil {
+			return nil, pb.Error(err)
+		}
+		cmd.Pool = &pool
+	}
+	if err := checkLabels(r.GetLabels(), r.GetUnlabel()); err != nil {
+		return nil, pb.Error(err)
+	}
+	if cmd.Cordoned == nil && cmd.Draining == nil && cmd.Pool == nil && len(cmd.Label)+len(cmd.Unlabel) == 0 {
+		return nil, pb.Error(api.Errorf(api.CodeInvalid, "node %s: you named nothing to change", n.Name))
+	}
+	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "node", cmd); err != nil {
+		return nil, pb.Error(err)
+	}
+	_, n, err = s.readNode(ctx, string(n.ID))
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(s.shown(ctx, n), nil)
+}
+
+// RemoveNode removes a node that is down or runs nothing from the rack.
+func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) (*pb.Empty, error) {
+	req := s.request(ctx, r.GetRequestId())
+	v, n, err := s.readNode(ctx, r.GetNode())
+	if err != nil {
+		return done(s.repeated(req, "node", err))
+	}
+	for p := range v.ProcessesOn(n.ID) {
+		if spec, ok := v.Spec(p.Release, p.Service); ok && p.Kind == api.KindService && spec.Pinned() {
+			return done(api.Errorf(api.CodeConflict,
+				"node %s runs %s, whose data cannot move and would be lost; see: slipway nodes info %s; if you accept that, stop its agent, and remove the node when it is down",
+				n.Name, p.Key(), n.ID))
+		}
+	}
+	_, err = s.propose(ctx, req, "node", state.RemoveNode{Node: n.ID})
+	return done(err)
+}
+
+// readNode returns a view and a node in it, named by its ID or its name.
+func (s *Server) readNode(ctx context.Context, ref string) (*state.View, *api.Node, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if ref == "" {
+		return v, nil, api.Errorf(api.CodeInvalid, "no node is named")
+	}
+	id, err := s.inspector(v).node(ref)
+	if err != nil {
+		return v, nil, err
+	}
+	n, _ := v.Node(id)
+	return v, n, nil
+}
+
+// labelValueMax limits the value of a label. Constraints can refer to labels: node.label.zone = a.
+const labelValueMax = 256 // bytes
+
+var (
+	labelName  = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$`)
+	labelValue = regexp.MustCompile(`^[\x21-\x7e]([\x20-\x7e]*[\x21-\x7e])?$`)
+)
+
+// checkLabels returns an error if labels cannot be set or removed.
+func checkLabels(labels map[string]string, unlabel []string) error {
+	for name, value := range labels {
+		switch {
+		case !labelName.MatchString(name):
+			return api.Errorf(api.CodeInvalid,
+				"label name %.80q is not 1 to 63 letters, digits, dots, dashes, underscores and slashes", name)
+		case len(value) > labelValueMax || !labelValue.MatchString(value):
+			return api.Errorf(api.CodeInvalid, "label %s: value %.80q is not 1 to %d printable characters of ASCII",
+				name, value, labelValueMax)
+		case slices.Contains(unlabel, name):
+			return api.Errorf(api.CodeInvalid, "you cannot set and remove label %s at once", name)
+		}
+	}
+	return nil
+}

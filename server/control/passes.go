@@ -1,0 +1,73 @@
+package control
+
+import (
+	"context"
+	"encoding/hex"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// A link waits for somebody to click on it, and a pass is for a working day.
+const (
+	linkLife = 5 * time.Minute
+	passLife = 12 * time.Hour
+)
+
+// GetCaller describes the token of the caller. If a browser asks, it ends with the pass.
+func (s *Server) GetCaller(ctx context.Context, _ *pb.GetCallerRequest) (*pb.Document, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	id, pass, _ := s.cfg.Callers.Pass(ctx)
+	t, ok := v.Token(id)
+	if !ok {
+		return nil, pb.Error(api.Errorf(api.CodeDenied, "the token was deleted"))
+	}
+	info := tokenInfo(t)
+	info.Deleted = v.LostApps(t)
+	if p, ok := v.Pass(pass); ok && (info.Expires.IsZero() || p.Expires.Before(info.Expires)) {
+		info.Expires = p.Expires
+	}
+	return document(info, nil)
+}
+
+// OpenConsole creates a link for the caller's browser.
+func (s *Server) OpenConsole(ctx context.Context, _ *pb.OpenConsoleRequest) (*pb.PassReply, error) {
+	return s.openPass(ctx, state.Pass{Link: true}, linkLife)
+}
+
+// SignIn creates a pass. If the caller has a link, it is used up.
+func (s *Server) SignIn(ctx context.Context, _ *pb.SignInRequest) (*pb.PassReply, error) {
+	return s.openPass(ctx, state.Pass{}, passLife)
+}
+
+// openPass creates a pass or a link. A pass cannot create others: it could otherwise live for ever.
+func (s *Server) openPass(ctx context.Context, p state.Pass, life time.Duration) (*pb.PassReply, error) {
+	token, with, link := s.cfg.Callers.Pass(ctx)
+	if with != "" && (!link || p.Link) {
+		return nil, pb.Error(api.Errorf(api.CodeDenied,
+			"a browser cannot let others in; type on your computer: slipway console"))
+	}
+	secret, hash := s.cfg.Callers.NewToken()
+	p.ID, p.Token, p.Created = hex.EncodeToString(hash), token, s.cfg.Now().UTC()
+	p.Expires = p.Created.Add(life)
+	if _, err := s.propose(ctx, s.request(ctx, ""), "pass", state.OpenPass{Pass: p, Link: with}); err != nil {
+		return nil, pb.Error(err)
+	}
+	return &pb.PassReply{Secret: secret, Expires: p.Expires.UnixNano()}, nil
+}
+
+// SignOut ends the pass of the caller.
+func (s *Server) SignOut(ctx context.Context, _ *pb.SignOutRequest) (*pb.Empty, error) {
+	_, pass, _ := s.cfg.Callers.Pass(ctx)
+	if pass == "" {
+		return nil, pb.Error(api.Errorf(api.CodeInvalid,
+			"only browsers sign out; to forget a rack, run: slipway context remove NAME"))
+	}
+	_, err := s.propose(ctx, s.request(ctx, ""), "pass", state.EndPass{ID: pass})
+	return done(err)
+}

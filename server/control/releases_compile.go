@@ -1,0 +1,241 @@
+package control
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/hex"
+	"maps"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// release is what a new release is made from.
+type release struct {
+	id          api.ReleaseID
+	app         api.AppName
+	build       api.BuildID // "" before the first build; the manifest is empty then
+	manifest    string
+	author      string
+	description string
+	// lenient allows required variables to be missing. A promotion does not allow it.
+	lenient bool
+	// images are the images of the build; nil means those that are stored with it.
+	images map[api.ServiceName]api.Image
+	// moves is the resource whose data have moved to where the manifest has it; "" for none.
+	moves api.ResourceName
+}
+
+// setBuild changes the build of the release; "" keeps it.
+func (r *release) setBuild(v *state.View, a *api.App, id string) error {
+	if id == "" || id == string(r.build) {
+		return nil
+	}
+	b, err := findBuild(v, a, id)
+	if err != nil {
+		return err
+	}
+	if b.Status != api.BuildComplete {
+		return api.Errorf(api.CodeConflict, "build %s is %s; a release needs a complete one, see: slipway builds -a %s", b.ID,
+			b.Status, a.Name)
+	}
+	r.build, r.manifest = b.ID, b.Manifest
+	r.description = "build:" + id + strings.TrimPrefix(r.description, "env")
+	return nil
+}
+
+// compile creates the record of a release. It loads the manifest with the environment, and encrypts everything that
+// may be secret.
+func (s *Server) compile(r release, env map[string]string) (*api.Release, error) {
+	secrets := api.ReleaseSecrets{Env: env}
+	out := &api.Release{
+		ID: r.id, App: r.app, Build: r.build, Author: r.author, Description: r.description,
+		Manifest: r.manifest, EnvNames: slices.Sorted(maps.Keys(env)),
+	}
+	if r.build != "" {
+		o := s.options(manifest.Options{Env: env})
+		var built []api.ServiceSpec
+		if b, stored := s.cfg.Store.View().Build(r.build); stored {
+			built, o.Outside = b.Services, outsideRack(b.Services)
+			if r.images == nil {
+				r.images = b.Images
+			}
+		}
+		passwords, err := s.passwords(r.app, r.manifest, o)
+		if err != nil {
+			return nil, err
+		}
+		o.SkipRequired, o.Passwords = r.lenient, passwords
+		m, err := manifest.Load(r.manifest, o)
+		if err == nil {
+			err = checkOrigins(s.cfg.Store.View(), r.app, m, env)
+		}
+		if err != nil {
+			return nil, err
+		}
+		out.Services, secrets = s.onPlatforms(dropUnbuiltInits(keepPages(m.Specs(), built), r.images), r.images),
+			m.Secrets(env)
+		leaveToOthers(s.cfg.Store.View(), r.app, out.Services)
+		if err := hashLogins(out.Services, env); err != nil {
+			return nil, err
+		}
+		if s.cfg.Store.View().Format() >= timersFormat {
+			out.Timers = m.Schedules()
+		}
+		out.Logs = s.logPolicy(m.Logs)
+		out.Drains, secrets.Drains = s.drains(r.app, m)
+		secrets.Resources, out.Managed = passwords, m.Managed()
+		if r.moves != "" {
+			err = movingResource(s.cfg.Store.View(), out, r.moves)
+		}
+		if err = cmp.Or(err, checkPlaces(s.cfg.Store.View(), out, r.moves)); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.sealRelease(out, secrets); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// dropUnbuiltInits removes init containers for which the build has no image: it is older than the rack's support for
+// them.
+func dropUnbuiltInits(specs []api.ServiceSpec, images map[api.ServiceName]api.Image) []api.ServiceSpec {
+	for i := range specs {
+		if own := specs[i].InitContainer; own != nil && own.Image != "" && images[api.InitImage(specs[i].Name)].Digest == "" {
+			specs[i].InitContainer = nil
+		}
+	}
+	return specs
+}
+
+// onPlatforms records with each service the platforms of its image.
+func (s *Server) onPlatforms(specs []api.ServiceSpec, images map[api.ServiceName]api.Image) []api.ServiceSpec {
+	if s.cfg.Store.View().Format() < state.FormatPlatforms {
+		return specs
+	}
+	for i := range specs {
+		specs[i].Platforms = images[specs[i].Name].Platforms
+	}
+	return specs
+}
+
+// timersFormat is the first format that supports timers.
+const timersFormat = 3
+
+// options adds the options with which this rack reads manifests.
+func (s *Server) options(o manifest.Options) manifest.Options {
+	o.AllowPrivileged, o.CheckHostPaths = s.cfg.AllowPrivileged, true
+	if s.cfg.Store.View().Format() < resourcesFormat {
+		o.Outside = outsideRack(nil)
+	}
+	o.Steady = s.cfg.Store.View().Format() < loadFormat
+	o.Plain = s.cfg.Store.View().Format() < filesFormat
+	o.Awake = s.cfg.Store.View().Format() < sleepFormat
+	o.Inward = s.cfg.Store.View().Format() < state.FormatBalancers
+	o.Unwatched = s.cfg.Store.View().Format() < state.FormatVolumes
+	_, o.AWS = s.cfg.Store.View().Cloud()
+	return o
+}
+
+// outsideRack returns a function that reports whether a resource is not among services: it has no image, or no process.
+func outsideRack(services []api.ServiceSpec) func(api.ResourceName) bool {
+	return func(name api.ResourceName) bool {
+		return !slices.ContainsFunc(services, func(s api.ServiceSpec) bool {
+			return s.Name == name.Service() && s.Resource != ""
+		})
+	}
+}
+
+// passwords returns the passwords of an app's resources: those of its newest release, also for resources that are not
+// in the manifest now, and new ones for new resources.
+func (s *Server) passwords(app api.AppName, text string, o manifest.Options) (map[api.ResourceName]string, error) {
+	all := map[api.ResourceName]string{}
+	if newest, ok := newestRelease(s.cfg.Store.View(), app); ok {
+		secrets, err := s.secrets.Release(newest)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, secrets.Resources)
+	}
+	o.SkipRequired = true
+	m, err := manifest.Load(text, o)
+	if err != nil {
+		return all, nil // the next one who reads it gets the error
+	}
+	for _, r := range m.Resources {
+		if r.Service != nil && all[r.Name] == "" {
+			all[r.Name] = cmp.Or(passwordOf(all, r.Name.Service()), NewPassword())
+		}
+	}
+	return all, nil
+}
+
+// pinResourceImages keeps the image of a resource as long as its image name stays the same. Otherwise a moved tag would
+// restart the database, perhaps with another collation. To get a new version, change the manifest.
+func pinResourceImages(
+	v *state.View, b *api.Build, images map[api.ServiceName]api.Image,
+) map[api.ServiceName]api.Image {
+	images = maps.Clone(images)
+	for i := range b.Services {
+		spec := &b.Services[i]
+		if spec.Resource == "" {
+			continue
+		}
+		before, then := lastDeployed(v, b.App, spec.Name)
+		if before == nil || then.Image != spec.Image {
+			continue
+		}
+		if build, ok := v.Build(before.Build); ok && build.Images[spec.Name].Digest != "" {
+			images[spec.Name] = build.Images[spec.Name]
+		}
+	}
+	return images
+}
+
+// resourcesFormat is the first format that supports resources. Older servers cannot read their services.
+const resourcesFormat = 3
+
+// loadFormat is the first format in which the scale of a service can follow its load.
+const loadFormat = 4
+
+// sleepFormat is the first format in which a service may have no copy until somebody needs it, has targets that are
+// queries, and has metrics of its own.
+const sleepFormat = 7
+
+// filesFormat is the first format in which processes get files, and run commands beside the main one. Older nodes
+// would ignore these.
+const filesFormat = 5
+
+// passwordOf returns the password that the data of a service has, or "" if there is none. A resource that was written
+// with _ and is now written with - has the same data.
+func passwordOf(all map[api.ResourceName]string, service api.ServiceName) string {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if name.Service() == service {
+			return all[name]
+		}
+	}
+	return ""
+}
+
+// NewPassword returns 128 random bits as characters that need no escaping in a URL.
+func NewPassword() string {
+	var b [16]byte
+	rand.Read(b[:]) // never fails
+	return hex.EncodeToString(b[:])
+}
+
+// lastDeployed returns the last recorded release that was deployed successfully with a resource, and the spec of the
+// resource in it. It returns nil if there is none.
+func lastDeployed(v *state.View, app api.AppName, name api.ServiceName) (*api.Release, *api.ServiceSpec) {
+	for d := range v.Deployments(app) {
+		if spec, ok := v.Spec(d.Release, name); ok && spec.Resource != "" && d.Status == api.DeploySucceeded {
+			r, _ := v.Release(d.Release)
+			return r, spec
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,152 @@
+package control
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// ListResources lists the resources in the manifest of the current release, and earlier ones that still have data.
+func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return s.managedOfDeleted(ctx, r.GetApp(), err)
+	}
+	out := []api.ResourceInfo{}
+	release, ok := currentRelease(v, a)
+	if !ok {
+		return documents(out, nil)
+	}
+	secrets, err := s.secrets.Release(release)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	m, err := manifest.Load(release.Manifest, manifest.Options{
+		Env: secrets.Env, Passwords: secrets.Resources, SkipRequired: true, AllowPrivileged: true,
+		Outside: outsideRack(release.Services), AWS: release.Managed != nil,
+	})
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	for i := range m.Resources {
+		info := resourceInfo(v, a, &m.Resources[i])
+		if !s.cfg.Callers.CanExec(ctx) {
+			info.URL = ""
+		}
+		if spec := sharedResource(v, a); spec != nil && spec.Name == info.Service {
+			if info.Apps, _, err = s.visibleAppsUsing(ctx, v, api.ServiceKey{App: a.Name, Service: spec.Name}); err != nil {
+				return nil, pb.Error(err)
+			}
+		}
+		out = append(out, info)
+		maps.DeleteFunc(secrets.Resources, func(name api.ResourceName, _ string) bool {
+			return name.Service() == info.Name.Service() && info.Service != ""
+		})
+	}
+	for _, name := range slices.Sorted(maps.Keys(secrets.Resources)) {
+		if kept := v.VolumesOf(api.ServiceKey{App: a.Name, Service: name.Service()}); len(kept) > 0 {
+			out = append(out,
+				api.ResourceInfo{Name: nameInRack(v, a, name), Type: kept[0].Resource, Status: "detached"})
+		}
+	}
+	return documents(s.managedResources(ctx, v, a, release, out))
+}
+
+func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceInfo {
+	info := api.ResourceInfo{Name: r.Name, Type: r.Type, URL: r.URL, Status: "elsewhere"}
+	if r.Service == nil {
+		if r.URL == "" {
+			info.Status = "unsupported"
+		}
+		return info
+	}
+	info.Service, info.Image, info.Status = r.Service.Spec.Name, r.Service.Spec.Image, "starting"
+	info.Port = r.Service.Spec.Port.Number
+	key := api.ServiceKey{App: a.Name, Service: info.Service}
+	if service, ok := v.Service(key); ok {
+		info.Waiting = service.Waiting
+	}
+	for p := range v.LiveOf(key) {
+		if p.Kind == api.KindService && p.Ready {
+			info.Status, info.Process, info.Node = "running", p.ID, processInfo(v, p).Node
+		}
+	}
+	for _, b := range v.Backups(a.Name, info.Service) {
+		if b.Status != api.BackupRunning {
+			info.Backup = publicBackup(b)
+			break
+		}
+	}
+	tools := manifest.ToolsOf(r.Type)
+	info.Console, info.Export, info.Import = inShell(tools.Console), inShell(tools.Export), inShell(tools.Import)
+	info.Connections = inShell(tools.Connections)
+	return info
+}
+
+func inShell(script string) []string {
+	if script == "" {
+		return nil
+	}
+	return []string{"sh", "-c", script}
+}
+
+// endMax limits the wait until the processes of a removed resource have ended.
+const endMax = 2 * time.Minute
+
+// waitStopped waits until a service has no live process, and returns the state at that time.
+func (s *Server) waitStopped(ctx context.Context, v *state.View, k api.ServiceKey) (*state.View, error) {
+	wait, cancel := context.WithTimeout(ctx, endMax)
+	defer cancel()
+	last := v
+	err := s.follow(wait, v, func(v *state.View) (bool, error) {
+		last = v
+		for range v.LiveOf(k) {
+			return true, nil
+		}
+		return false, nil
+	})
+	if err != nil && ctx.Err() == nil {
+		err = api.Errorf(api.CodeConflict, "a process of %s has not ended; see: slipway ps -a %s", k.Service, k.App)
+	}
+	return last, err
+}
+
+// DeleteResource deletes the data of a resource that is no longer in the manifest.
+func (s *Server) DeleteResource(ctx context.Context, r *pb.ObjectRequest) (*pb.Empty, error) {
+	if known, err := s.deleteManaged(ctx, r); known || err != nil {
+		return done(err)
+	}
+	req := s.request(ctx, r.GetRequestId())
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return done(s.repeated(req, "resource", err))
+	}
+	key := api.ServiceKey{App: a.Name, Service: serviceInRack(v, a, api.ResourceName(r.GetId()))}
+	if _, used := v.Spec(v.TargetRelease(a), key.Service); used {
+		if loss := lossOf(v, key); loss != nil {
+			return nil, pb.Error(api.Errorf(api.CodeConflict, "resource %s is in the manifest, and %s", r.GetId(), loss))
+		}
+		return nil, pb.Error(api.Errorf(api.CodeConflict,
+			"resource %s is in the manifest of app %s, and its data is in use; remove it from the manifest and deploy, then delete it; that deletes its backups too", r.GetId(), a.Name))
+	}
+	if v, err = s.waitStopped(ctx, v, key); err != nil {
+		return nil, pb.Error(err)
+	}
+	records := v.VolumesOf(key)
+	if len(records) == 0 {
+		return done(s.repeated(req, "resource",
+			api.NotFoundSee("data of resource", r.GetId(), nil, "slipway resources -a "+string(a.Name))))
+	}
+	cmd := state.PurgeService{Key: key}
+	for range state.Directories(records) {
+		cmd.Processes = append(cmd.Processes, req.ids.Process())
+	}
+	_, err = s.propose(ctx, req, "resource", cmd)
+	return done(err)
+}

@@ -1,0 +1,132 @@
+package control
+
+import (
+	"maps"
+	"slices"
+
+	"slipway/api"
+	"slipway/api/managed"
+	"slipway/raftstore/state"
+)
+
+// place is where the data of a resource are.
+type place string
+
+// The places.
+const (
+	placeUnknown place = ""
+	placeRack    place = managed.ToRack
+	placeAWS     place = managed.ToAWS
+)
+
+// placeOf returns the place that the release in force uses for a resource. If the release does not have it, the last one
+// that was deployed with it counts.
+func placeOf(v *state.View, a *api.App, name api.ResourceName) place {
+	if p := placeIn(v, a.Release, name); p != placeUnknown {
+		return p
+	}
+	for d := range v.Deployments(a.Name) {
+		if p := placeIn(v, d.Release, name); p != placeUnknown && d.Status == api.DeploySucceeded {
+			return p
+		}
+	}
+	return placeUnknown
+}
+
+// placeIn returns the place that a release uses. While a database moves into the rack, its release has both.
+func placeIn(v *state.View, release api.ReleaseID, name api.ResourceName) place {
+	r, ok := v.Release(release)
+	if !ok {
+		return placeUnknown
+	}
+	if r.Managed[name] != nil {
+		return placeAWS
+	}
+	if spec, ok := v.Spec(release, name.Service()); ok && spec.Resource != "" {
+		return placeRack
+	}
+	return placeUnknown
+}
+
+// checkPlaces refuses a release whose databases would begin empty, or with old data, because the present data are elsewhere.
+// moves is the resource whose data have just been copied; "" for none.
+func checkPlaces(v *state.View, r *api.Release, moves api.ResourceName) error {
+	a, exists := v.App(r.App)
+	if !exists {
+		return nil
+	}
+	c, ok := v.Cloud()
+	if !ok {
+		c = &state.Cloud{}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Managed)) {
+		if name == moves {
+			continue
+		}
+		if len(v.VolumesOf(api.ServiceKey{App: a.Name, Service: name.Service()})) > 0 && placeOf(v, a, name) != placeAWS {
+			return api.Errorf(api.CodeConflict,
+				"resource %s has its data in the rack, and not at AWS; write the type that it had, or move it first: slipway resources move %s --to aws -a %s",
+				name, name, a.Name)
+		}
+		one, kind := c.Find(a, name), r.Managed[name]["type"]
+		if one != nil && one.Type != kind && one.Phase != managed.Deleting {
+			return api.Errorf(api.CodeConflict, "resource %s is a %s at AWS, and cannot become a %s; add one with another name",
+				name, one.Type, kind)
+		}
+	}
+	for i := range r.Services {
+		one := placeHeld(c, a, &r.Services[i])
+		if one == nil || one.Name == moves || r.Managed[one.Name] != nil || placeOf(v, a, one.Name) == placeRack {
+			continue
+		}
+		return api.Errorf(api.CodeConflict,
+			"resource %s has its data at AWS, and not in the rack; write \"type: %s\" in the manifest, or move it first: slipway resources move %s --to rack -a %s",
+			one.Name, one.Type, one.Name, a.Name)
+	}
+	return nil
+}
+
+// placeHeld returns the data that AWS has for a resource that a release runs in the rack; nil if there are none.
+func placeHeld(c *state.Cloud, a *api.App, spec *api.ServiceSpec) *state.ManagedResource {
+	if spec.Resource == "" || len(spec.Volumes) == 0 {
+		return nil
+	}
+	for i := range c.Resources {
+		r := &c.Resources[i]
+		if r.App == a.Name && r.Born.Equal(a.Created) && r.Name.Service() == spec.Name &&
+			r.Phase != managed.Deleting {
+			return r
+		}
+	}
+	return nil
+}
+
+// stoppedForMove reports whether a move has stopped all services of a release.
+func stoppedForMove(r *api.Release) bool {
+	return slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return s.Scale.Stopped })
+}
+
+// movingResource completes the release with which a resource moves. The data were copied while the app was stopped, so it must
+// be stopped still. Before that, a release can only add an empty database in the rack, beside the one at AWS that the
+// app goes on using.
+func movingResource(v *state.View, r *api.Release, moves api.ResourceName) error {
+	a, exists := v.App(r.App)
+	if !exists {
+		return nil
+	}
+	now, ok := v.Release(v.TargetRelease(a))
+	switch {
+	case ok && stoppedForMove(now):
+		return nil
+	case ok && r.Managed[moves] == nil && now.Managed[moves] != nil:
+		r.Managed = maps.Clone(r.Managed)
+		if r.Managed == nil {
+			r.Managed = map[api.ResourceName]map[string]string{}
+		}
+		r.Managed[moves] = now.Managed[moves]
+		return nil
+	}
+	return api.Errorf(api.CodeConflict,
+		"app %s was deployed while its resource %s moved, so the copy may lack data; the app keeps the old one; try again", a.Name,
+		moves)
+}

@@ -1,0 +1,326 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// The kinds of session.
+const (
+	kindExec    = "exec"
+	kindAttach  = "attach"
+	kindLogs    = "logs"
+	kindCopyIn  = "copy_in"
+	kindCopyOut = "copy_out"
+	kindProxy   = "proxy"
+	kindSync    = "sync"    // files of a developer that changed
+	kindCompare = "compare" // what a process has of them
+	kindDevelop = "develop" // somebody works on the app
+)
+
+// exitWait bounds the wait for the exit code of a process whose stream has ended.
+const exitWait = 10 * time.Second
+
+// Session connects a client with a process, or with the logs of an app.
+func (s *Server) Session(stream sessionStream) error {
+	first, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	asked := first.GetOpen()
+	if asked == nil {
+		return pb.Error(api.Errorf(api.CodeInvalid, "the first frame of a session must open it"))
+	}
+	// A client may set only these fields. The others are for servers and agents.
+	open := &pb.Open{
+		Kind: asked.GetKind(), App: asked.GetApp(), Process: asked.GetProcess(), Service: asked.GetService(),
+		Command: asked.GetCommand(), Entrypoint: asked.GetEntrypoint(), Tty: asked.GetTty(),
+		Rows: asked.GetRows(), Cols: asked.GetCols(),
+		Path: asked.GetPath(), Query: asked.GetQuery(), Stdin: asked.GetStdin(), Port: asked.GetPort(),
+		Packed: asked.GetPacked(),
+	}
+	switch open.Kind {
+	case kindLogs:
+		return pb.Error(s.logSession(stream, open))
+	case kindAttach:
+		return pb.Error(s.attach(stream, open))
+	case kindDevelop:
+		return pb.Error(s.developSession(stream, open))
+	case kindExec, kindCopyIn, kindCopyOut, kindProxy, kindSync, kindCompare:
+		return pb.Error(s.processSession(stream, open))
+	}
+	return pb.Error(api.Errorf(api.CodeInvalid, "session kind %q is not known", open.Kind))
+}
+
+// processSession runs a command in a running process, copies files into or out of it, or connects to one of its ports.
+func (s *Server) processSession(stream sessionStream, open *pb.Open) error {
+	v, a, err := s.readApp(stream.Context(), open.App)
+	if err != nil {
+		return err
+	}
+	if err := checkOpen(open); err != nil {
+		return err
+	}
+	if known, err := s.reachManaged(stream, v, a, open); known {
+		return err
+	}
+	p, err := s.chooseProcess(v, a, open.Process, open.Service)
+	if err != nil {
+		return err
+	}
+	open.Process, open.Service = string(p.ID), string(p.Service)
+	if what := described(open); what != "" {
+		s.noteSession(stream.Context(), v, state.NoteSession{App: a.Name, Object: open.Process, What: what}, open.Tty)
+	}
+	ended, err := s.pump(stream, p.Node, open)
+	if err == nil && !ended {
+		return api.Errorf(api.CodeUnavailable, "node %s ended the session of process %s; its result is not known", p.Node,
+			p.ID)
+	}
+	return err
+}
+
+// described says for the audit log how a session reaches into a process; "" if it changes and shows nothing. What is
+// typed and copied stays out of it, because it may be secret.
+func described(open *pb.Open) string {
+	switch {
+	case open.Kind == kindExec && open.Tty:
+		return "terminal in " + open.Service
+	case open.Kind == kindExec:
+		return "command in " + open.Service
+	case open.Kind == kindCopyIn || open.Kind == kindSync:
+		return "files to " + open.Service
+	case open.Kind == kindCopyOut:
+		return "files from " + open.Service
+	case open.Kind == kindProxy:
+		return fmt.Sprintf("port %d of %s", open.Port, open.Service)
+	}
+	return ""
+}
+
+// checkOpen returns an error if the request for a session is incomplete.
+func checkOpen(open *pb.Open) error {
+	switch open.Kind {
+	case kindExec:
+		if len(open.Command) == 0 {
+			return api.Errorf(api.CodeInvalid, "no command is given")
+		}
+	case kindProxy:
+		if open.Port < 1 || open.Port > 65_535 {
+			return api.Errorf(api.CodeInvalid, "port %d is not one of 1 to 65535", open.Port)
+		}
+	case kindSync, kindCompare: // the input has the paths
+	default:
+		if open.Path == "" {
+			return api.Errorf(api.CodeInvalid, "no path is given")
+		}
+	}
+	return nil
+}
+
+// chooseProcess returns the named process, or a process of the named service, if possible a ready one. If a name
+// matches both, it means the process.
+func (s *Server) chooseProcess(v *state.View, a *api.App, process, service string) (*api.Process, error) {
+	if process == "" && service == "" {
+		return nil, api.Errorf(api.CodeInvalid, "neither a process nor a service is named")
+	}
+	if process != "" {
+		p, err := findProcess(v, a, process)
+		if err != nil && service == "" {
+			return nil, err
+		}
+		if err == nil && p.Observed.State != api.StateRunning {
+			return nil, api.Errorf(api.CodeConflict, "process %s is not running: %s", p.ID, processStatus(p))
+		}
+		if err == nil {
+			return p, nil
+		}
+	}
+	if _, _, err := findService(v, a, service); err != nil {
+		return nil, err
+	}
+	var ready, running []*api.Process
+	for p := range v.LiveOf(api.ServiceKey{App: a.Name, Service: api.ServiceName(service)}) {
+		switch {
+		case p.Kind != api.KindService || p.Observed.State != api.StateRunning:
+		case p.Ready && p.Desired == api.DesiredRun:
+			ready = append(ready, p)
+		default:
+			running = append(running, p)
+		}
+	}
+	if len(ready) == 0 {
+		ready = running
+	}
+	if len(ready) == 0 {
+		return nil, api.Errorf(api.CodeConflict, "service %q has no running process; see why: slipway why %s -a %s",
+			service, service, a.Name)
+	}
+	return ready[s.cfg.Rand()%uint64(len(ready))], nil
+}
+
+// attach connects a client to the standard streams of a one-off, from its start to its exit code.
+func (s *Server) attach(stream sessionStream, open *pb.Open) error {
+	ctx := stream.Context()
+	v, a, err := s.readApp(ctx, open.App)
+	if err != nil {
+		return err
+	}
+	p, err := findProcess(v, a, open.Process)
+	if err != nil {
+		return err
+	}
+	if p.Kind != api.KindRun {
+		return api.Errorf(api.CodeInvalid,
+			"process %s is not a one-off; to open a shell in it, run: slipway exec %s -a %s -- sh", p.ID, p.ID, a.Name)
+	}
+	if p, err = s.waitProcess(ctx, v, p.ID, func(p *api.Process) bool {
+		return p.Observed.State >= api.StateRunning
+	}); err != nil {
+		return err
+	}
+	open.Service = string(p.Service)
+	if p.Run != nil && p.Run.Author != s.cfg.Callers.Actor(ctx) { // the caller's own are recorded already
+		s.noteSession(ctx, v, state.NoteSession{App: a.Name, Object: open.Process,
+			What: "input and output of " + open.Service}, p.Run.TTY)
+	}
+	if p.Live() {
+		ended, err := s.pump(stream, p.Node, open)
+		gone := api.CodeOf(err) == api.CodeNotFound // it ended before the agent looked for it
+		if ended || err != nil && !gone {
+			return err
+		}
+		if !gone {
+			return s.sendExit(stream, p.ID)
+		}
+	}
+	// It ended before anyone was attached: its output is in its log.
+	if p.Node != "" {
+		q := api.LogQuery{App: p.App, Process: p.ID, Previous: true}
+		if err := s.history(ctx, q, []api.NodeID{p.Node}, linesToOutput(stream)); err != nil {
+			return err
+		}
+	}
+	return s.sendExit(stream, p.ID)
+}
+
+// sendExit waits for the end of a process and sends its exit code.
+func (s *Server) sendExit(stream sessionStream, id api.ProcessID) error {
+	ctx, cancel := context.WithTimeout(stream.Context(), exitWait)
+	defer cancel()
+	p, err := s.waitProcess(ctx, s.cfg.Store.View(), id, func(p *api.Process) bool { return !p.Live() })
+	if err != nil {
+		return api.Errorf(api.CodeUnavailable, "the end of process %s is not known yet: %w", id, err)
+	}
+	if p.Observed.State != api.StateExited {
+		return api.Errorf(api.CodeConflict, "process %s %s: %s", id, p.Observed.State, p.Observed.Message)
+	}
+	return stream.Send(exitFrame(p.Observed.ExitCode))
+}
+
+// waitProcess waits until wanted returns true for a process.
+func (s *Server) waitProcess(
+	ctx context.Context, v *state.View, id api.ProcessID, wanted func(*api.Process) bool,
+) (*api.Process, error) {
+	var p *api.Process
+	err := s.follow(ctx, v, func(v *state.View) (bool, error) {
+		var ok bool
+		if p, ok = v.Process(id); !ok {
+			return false, api.Errorf(api.CodeNotFound, "process %s was removed", id)
+		}
+		return !wanted(p), nil
+	})
+	return p, err
+}
+
+func exitFrame(code int) *pb.Frame {
+	return &pb.Frame{Kind: &pb.Frame_Exit{Exit: &pb.Exit{Code: int32(code)}}}
+}
+
+// sessionStream is the client's end of a session.
+type sessionStream = grpc.BidiStreamingServer[pb.Frame, pb.Frame]
+
+// pump copies frames between a client and an agent until the agent ends the stream. ended reports whether the client
+// got a last frame, an exit or a failure. If the agent does not know the process, Pump returns an error of code
+// not_found, and has sent nothing.
+func (s *Server) pump(client sessionStream, node api.NodeID, open *pb.Open) (ended bool, err error) {
+	ctx, cancel := context.WithCancel(client.Context())
+	defer cancel()
+	agent, err := s.cfg.Agents.OpenStream(ctx, node, open)
+	if err != nil {
+		return false, err
+	}
+	// The receiver ends with the call. A gRPC stream offers no other way to end it, so there is nothing to wait for
+	// here.
+	go upstream(client, agent)
+	for sent := false; ; sent = true {
+		f, err := agent.Recv()
+		switch {
+		case errors.Is(err, io.EOF):
+			return false, nil
+		case err != nil:
+			return false, api.Errorf(api.CodeUnavailable, "the session with node %s broke: %w", node, pb.FromError(err))
+		case f.GetFailure() != nil && !sent:
+			return false, &api.Error{Code: api.Code(f.GetFailure().GetCode()), Message: f.GetFailure().GetMessage()}
+		}
+		if err := client.Send(f); err != nil {
+			return false, err
+		}
+		if f.GetExit() != nil || f.GetFailure() != nil {
+			return true, nil
+		}
+	}
+}
+
+// upstream forwards what a client may send: input and window sizes.
+func upstream(client sessionStream, agent Stream) {
+	for {
+		f, err := client.Recv()
+		if err != nil {
+			return
+		}
+		switch f.GetKind().(type) {
+		case *pb.Frame_Stdin, *pb.Frame_StdinClose, *pb.Frame_Resize:
+			if agent.Send(f) != nil {
+				return
+			}
+		}
+	}
+}
+
+// sessionEvery is how often equal sessions without a terminal are recorded. A program may open one each second, and
+// they would displace what else users have done.
+const sessionEvery = time.Hour
+
+// noteSession records in the audit log that the caller reaches into an app. Every terminal is recorded.
+func (s *Server) noteSession(ctx context.Context, v *state.View, note state.NoteSession, terminal bool) {
+	req := s.request(ctx, "")
+	if v.Format() < state.FormatNotes || !terminal && s.noted(v, note, req.actor) {
+		return
+	}
+	if _, err := s.propose(ctx, req, "session", note); err != nil {
+		// The session begins all the same: it may be what repairs the rack.
+		s.cfg.Log.Warn("session not in the audit log", "actor", req.actor, "app", note.App, "object", note.Object,
+			"what", note.What, "err", err)
+	}
+}
+
+// noted reports whether an equal session of a user was recorded a short time ago.
+func (s *Server) noted(v *state.View, note state.NoteSession, actor string) bool {
+	event, object, message := note.Mark(nil)
+	after := s.cfg.Now().Add(-sessionEvery)
+	return slices.ContainsFunc(v.Events(), func(e *api.Event) bool {
+		return e.Type == event && e.App == note.App && e.Object == object && e.Message == message && e.Actor == actor &&
+			e.At.After(after)
+	})
+}

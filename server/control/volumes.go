@@ -1,0 +1,138 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+)
+
+// kindVolumes asks a node how much space the volumes of an app use.
+const kindVolumes = "volumes"
+
+// volumesMax limits the wait for nodes, because a user is waiting for the answer.
+const volumesMax = 10 * time.Second
+
+// ListVolumes lists the volumes of an app, with their size as their nodes measure it now. If a node does not answer,
+// its volumes say so.
+func (s *Server) ListVolumes(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, volumesMax)
+	defer cancel()
+	records := v.Volumes(a.Name)
+	type place struct {
+		node api.NodeID
+		dir  string
+	}
+	measured := map[place]*measure{}
+	var wg sync.WaitGroup
+	for _, r := range records {
+		if at := (place{r.Current.Node, r.Current.Directory}); at.node != "" && measured[at] == nil {
+			m := &measure{}
+			measured[at] = m
+			wg.Go(func() { m.list, m.err = s.measure(ctx, at.node, at.dir) })
+		}
+	}
+	wg.Wait()
+	list := []api.VolumeInfo{}
+	for _, r := range records {
+		for _, name := range r.Current.Used {
+			info := measured[place{r.Current.Node, r.Current.Directory}].of(r.Service, name)
+			info.App, info.Node = a.Name, v.NodeName(r.Current.Node)
+			if loss := v.LossOf(r); loss != nil && info.Size == 0 {
+				info.Problem = cmp.Or(info.Problem, loss.Cause)
+			}
+			list = append(list, info)
+		}
+	}
+	return documents(list, nil)
+}
+
+// measure is the answer of a node.
+type measure struct {
+	list []api.VolumeInfo
+	err  error
+}
+
+func (m *measure) of(service api.ServiceName, name string) api.VolumeInfo {
+	for _, v := range m.list {
+		if v.Service == service && v.Name == name {
+			return v
+		}
+	}
+	info := api.VolumeInfo{Service: service, Name: name}
+	if m.err != nil {
+		info.Problem = m.err.Error()
+	}
+	return info
+}
+
+// measure asks a node for the volumes in a directory.
+func (s *Server) measure(ctx context.Context, node api.NodeID, dir string) (list []api.VolumeInfo, err error) {
+	stream, err := s.cfg.Agents.OpenStream(ctx, node, &pb.Open{Kind: kindVolumes, App: dir})
+	if err != nil {
+		return nil, err
+	}
+	for {
+		f, err := stream.Recv()
+		switch {
+		case err != nil:
+			return nil, api.Errorf(api.CodeUnavailable, "the node did not answer: %w", pb.FromError(err))
+		case f.GetFailure() != nil:
+			return nil, &api.Error{Code: api.Code(f.GetFailure().GetCode()), Message: f.GetFailure().GetMessage()}
+		case f.GetExit() != nil:
+			return list, nil
+		case f.GetStdout() != nil:
+			if list, err = pb.Unmarshal[[]api.VolumeInfo](f.GetStdout()); err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+// unkeptMax limits the paths of one image in a note.
+const unkeptMax = 10
+
+// unkeptVolumes lists the paths that the image of a service declares with VOLUME, and that its manifest says nothing
+// about. The author of the image expects them to outlive the process. An image that this server does not have gives no
+// note: that of an old release may be gone.
+func (s *Server) unkeptVolumes(r *api.Release) (notes []string) {
+	b, ok := s.cfg.Store.View().Build(r.Build)
+	if !ok || s.cfg.ImageVolumes == nil {
+		return nil
+	}
+	for i := range r.Services {
+		spec := &r.Services[i]
+		if spec.Resource != "" {
+			continue // the rack knows where its data are
+		}
+		paths, err := s.cfg.ImageVolumes(context.Background(), b.Images[spec.Name]) // it reads two small files
+		if err != nil {
+			s.cfg.Log.Debug("volumes of an image not read", "app", r.App, "service", spec.Name, "err", err)
+		}
+		paths = slices.DeleteFunc(paths, func(p string) bool { return mounted(spec, path.Clean("/"+p)) })
+		for _, p := range paths[:min(len(paths), unkeptMax)] {
+			notes = append(notes, fmt.Sprintf(
+				"service %s: its image has VOLUME %.200q, which is not kept: files there are lost with each process; add the path under volumes, or an emptyDir under volumeOptions if they may be lost",
+				spec.Name, path.Clean("/"+p)))
+		}
+	}
+	return notes
+}
+
+// mounted reports whether the manifest mounts something at a path, or above it.
+func mounted(spec *api.ServiceSpec, p string) bool {
+	covers := func(dir string) bool { return p == dir || strings.HasPrefix(p, dir+"/") }
+	return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return covers(v.Path) }) ||
+		slices.ContainsFunc(spec.Mounts, func(m api.Mount) bool { return covers(m.Path) })
+}

@@ -1,0 +1,107 @@
+package control
+
+import (
+	"context"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// needGenerations returns an error while volumes have no generations. It has the code with which an older server
+// answers, so that clients treat both alike.
+func needGenerations(v *state.View) error {
+	if v.Format() >= state.FormatVolumes {
+		return nil
+	}
+	return status.Errorf(codes.Unimplemented,
+		"the rack has format %d, and this needs format %d; finish the upgrade first: slipway rack upgrade --finish",
+		v.Format(), state.FormatVolumes)
+}
+
+// findVolume returns the record of a volume.
+func findVolume(v *state.View, app api.AppName, id api.VolumeID) (*api.VolumeRecord, error) {
+	if r, ok := v.Volume(app, id); ok {
+		return r, nil
+	}
+	return nil, api.NotFoundSee("volume", string(id), nil, "slipway volumes -a "+string(app))
+}
+
+// ListVolumeRecords lists what the rack knows about the volumes of an app, without older generations that were on
+// removed nodes.
+func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	list := []api.VolumeStatus{}
+	for _, record := range v.Volumes(a.Name) {
+		one := api.VolumeStatus{VolumeRecord: *record, Loss: v.LossOf(record)}
+		one.Older = slices.DeleteFunc(slices.Clone(one.Older), func(g api.Generation) bool { return v.Removed(g.Node) })
+		for p := range v.LiveOf(record.Key()) {
+			one.Ready = one.Ready ||
+				p.Ready && p.Node == record.Current.Node && max(1, p.Generation) == record.Current.Number
+			if record.Restoring() && p.ID == record.Restore.Process {
+				one.Waiting = p.Waiting
+			}
+		}
+		list = append(list, one)
+	}
+	return documents(list, nil)
+}
+
+// GiveUpVolume lets a service start without data that are lost.
+func (s *Server) GiveUpVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+	req := s.request(ctx, r.GetRequestId())
+	return document(s.changeVolume(ctx, req, r,
+		state.GiveUpVolume{App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Suffix: req.ids.Suffix()}))
+}
+
+// RevertVolume puts an older generation of a volume back into use.
+func (s *Server) RevertVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+	return document(s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r, state.RevertVolume{
+		App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Generation: r.GetGeneration(),
+	}))
+}
+
+// changeVolume proposes a command about a volume, and returns its record afterwards.
+func (s *Server) changeVolume(
+	ctx context.Context, req request, r *pb.VolumeRequest, cmd state.Command,
+) (*api.VolumeRecord, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, err
+	}
+	if err := needGenerations(v); err != nil {
+		return nil, err
+	}
+	if _, err := s.propose(ctx, req, "volume", cmd); err != nil {
+		return nil, err
+	}
+	return findVolume(s.cfg.Store.View(), a.Name, api.VolumeID(r.GetVolume()))
+}
+
+// lossOf returns why no copy of a service can use its data; nil if one can.
+func lossOf(v *state.View, k api.ServiceKey) (loss *api.Loss) {
+	for _, r := range v.VolumesOf(k) {
+		if loss = v.LossOf(r); loss == nil {
+			return nil
+		}
+	}
+	return loss
+}
+
+// losses adds which data cannot be used, and the way back.
+func (w *whyBuilder) losses(records []*api.VolumeRecord) {
+	for _, r := range records {
+		if r.Restoring() {
+			w.add(r.Restore.Into.Created, string(r.Service), "backup %s is being restored", r.Restore.Backup)
+		} else if loss := w.view.LossOf(r); loss != nil {
+			w.add(loss.Since, string(r.Service), "%s", loss)
+		}
+	}
+}
