@@ -23,7 +23,7 @@ import (
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/runtime"
 )
 

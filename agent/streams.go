@@ -11,7 +11,7 @@ import (
 	"slipway/agent/logs"
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/runtime"
 )
 

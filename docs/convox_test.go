@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"slipway/server/rest"
+	"slipway/server/convox"
 )
 
 // notSupported returns the table of convox.md with the requests that the rack API answers with 501.
 func notSupported() string {
 	var b strings.Builder
 	b.WriteString("| request | why |\n|---|---|\n")
-	for _, row := range rest.Table() {
+	for _, row := range convox.Table() {
 		if row.Unsupported != "" {
 			b.WriteString("| `" + row.Method + " " + row.Path + "` | " + row.Unsupported + " |\n")
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/state"
 )

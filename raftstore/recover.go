@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/codec"
 	"slipway/raftstore/state"

@@ -15,11 +15,9 @@ import (
 	"slipway/server/aws"
 	"slipway/server/certificates"
 	"slipway/server/control"
-	"slipway/server/lines"
-	"slipway/server/lookup"
+	"slipway/server/domains"
 	"slipway/server/objects"
 	"slipway/server/registry"
-	"slipway/server/zones"
 )
 
 // The subpackages of server do not import each other; these types connect them.
@@ -62,7 +60,7 @@ type tunnels struct{ *Server }
 func (t tunnels) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (control.Stream, error) {
 	id, isServer := strings.CutPrefix(string(node), control.ServerNode)
 	if s, ok := t.store.View().Server(id); ok && isServer {
-		return lines.Open(ctx, t.asking, s.Registry, open)
+		return askPeer(ctx, t.asking, s.Registry, open)
 	}
 	s, err := t.dispatch.Open(ctx, node, open)
 	if err != nil {
@@ -125,9 +123,9 @@ func (callers) NewToken() (secret string, hash []byte) {
 }
 
 // zones changes the DNS of domains.
-func (s *Server) zones() *zones.DNS {
-	return zones.New(zones.Config{Resolver: s.cfg.Resolver, Dial: new(net.Dialer).DialContext,
-		Programs: zones.ProgramsDefault})
+func (s *Server) zones() *certificates.DNS {
+	return certificates.NewDNS(certificates.DNSConfig{Resolver: s.cfg.Resolver, Dial: new(net.Dialer).DialContext,
+		Programs: certificates.DNSProgramsDefault})
 }
 
 // aws configures what holds resources of apps at AWS.
@@ -143,7 +141,7 @@ func (s *Server) certificates() certificates.Config {
 		Zones: func(provider string, variables map[string]string) (certificates.Zones, error) {
 			return dns.Open(provider, variables)
 		},
-		Store: s.store, Secrets: control.NewSecrets(s.keyring), Resolver: lookup.NewResolver(s.cfg.Resolver),
+		Store: s.store, Secrets: control.NewSecrets(s.keyring), Resolver: domains.NewResolver(s.cfg.Resolver),
 		Dial: new(net.Dialer).DialContext, Now: time.Now, Log: s.cfg.Log,
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"slipway/raftstore/failover"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/link"
+	"slipway/server/raftlink"
 	"slipway/server/registry"
 )
 
@@ -76,7 +76,7 @@ func (s *Server) openStore() (*raftstore.Store, error) {
 		if err != nil {
 			return nil, fmt.Errorf("listen for the other servers: %w", err)
 		}
-		s.link = link.New(l, s.identity, epoch, s.cfg.Log)
+		s.link = raftlink.New(l, s.identity, epoch, s.cfg.Log)
 		transport, probe = s.link.Transport(), s.link
 	}
 	store, err := raftstore.Open(raftstore.Config{

@@ -15,9 +15,9 @@ import (
 	"slipway/api/client"
 	"slipway/api/machine"
 	"slipway/api/pb"
-	"slipway/durable/history"
 	"slipway/e2e/await"
 	"slipway/e2e/ports"
+	"slipway/internal/history"
 )
 
 // member is one server of a rack in this process.

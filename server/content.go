@@ -13,8 +13,6 @@ import (
 	"slipway/api/machine"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/inuse"
-	"slipway/server/lines"
 	"slipway/server/objects"
 	"slipway/server/registry"
 	"slipway/server/registry/peers"
@@ -95,7 +93,7 @@ func (s *Server) missingSources() []string {
 	if len(s.peers()) == 0 {
 		return nil
 	}
-	wanted := inuse.Sources(s.store.View())
+	wanted := sourcesInUse(s.store.View())
 	delete(wanted, "") // from builds without a source
 	return s.sources.Missing(slices.Sorted(maps.Keys(wanted)))
 }
@@ -139,6 +137,6 @@ func (s *Server) spreadSource(ctx context.Context, digest string) error {
 func (s *Server) routePeers(mux *http.ServeMux) {
 	mux.Handle(registry.PeerPath, s.registry.PeerHandler(s.fromServer))
 	mux.Handle(objects.PeerPath, s.sources.Handler(s.fromServer))
-	mux.Handle("POST "+lines.Path, lines.Handler(s.cfg.Lines, s.fromServer))
-	mux.Handle("POST "+lines.MetricsPath, lines.Handler(lines.Metrics(s.history), s.fromServer))
+	mux.Handle("POST "+peerLogsPath, peerHandler(s.cfg.Lines, s.fromServer))
+	mux.Handle("POST "+peerMetricsPath, peerHandler(answerMetrics(s.history), s.fromServer))
 }

@@ -6,12 +6,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"slipway/server/autoscale"
 	"slipway/server/aws"
 	"slipway/server/certificates"
 	"slipway/server/control"
-	"slipway/server/inuse"
-	"slipway/server/scaling"
-	"slipway/server/tickets"
 )
 
 const (
@@ -88,11 +86,11 @@ func (s *Server) term(ctx context.Context) error {
 	group.Go(func() error { return s.backups.Run(ctx) })
 	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
-		return tickets.Run(ctx,
-			tickets.Config{Store: s.store, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})
+		return certificates.RotateTickets(ctx,
+			certificates.TicketConfig{Store: s.store, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})
 	})
 	group.Go(func() error {
-		return scaling.Run(ctx, scaling.Config{Store: s.store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,
+		return autoscale.Run(ctx, autoscale.Config{Store: s.store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,
 			Traffic: s.dispatch.Traffic, Held: s.dispatch.Held(), Value: s.control.MetricValue, Now: time.Now, Log: s.cfg.Log})
 	})
 	group.Go(func() error { return s.askCanaries(ctx) })
@@ -127,7 +125,7 @@ func (s *Server) collect(ctx context.Context) error {
 }
 
 func (s *Server) collectOnce(ctx context.Context) {
-	freed, err := s.sources.Collect(inuse.Sources(s.store.View()), sourceGrace)
+	freed, err := s.sources.Collect(sourcesInUse(s.store.View()), sourceGrace)
 	if err != nil {
 		s.cfg.Log.Warn("sources not collected", "err", err)
 	}
@@ -135,7 +133,7 @@ func (s *Server) collectOnce(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, collectEvery) // GC waits for uploads
 	defer cancel()
 	if _, err := s.registry.GC(ctx, func(repo string) map[string]bool {
-		return inuse.Images(s.store.View(), repo)
+		return imagesInUse(s.store.View(), repo)
 	}); err != nil {
 		s.cfg.Log.Warn("images not collected", "err", err)
 	}

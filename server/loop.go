@@ -16,10 +16,8 @@ import (
 	"slipway/server/steps/builds"
 	"slipway/server/steps/canary"
 	"slipway/server/steps/drain"
-	"slipway/server/steps/expiry"
 	"slipway/server/steps/ingress"
 	"slipway/server/steps/liveness"
-	"slipway/server/steps/purge"
 	"slipway/server/steps/reap"
 	"slipway/server/steps/rollout"
 	"slipway/server/steps/rotation"
@@ -33,7 +31,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 // one step decides. The check for silent nodes comes before them.
 func (d *Decider) allSteps() []step {
 	return []step{d.moveCanaries, drain.Step, builds.Step, rollout.Step, timers.Step, backups.Step,
-		ingress.Step, d.schedule, rotation.Step, expiry.Step, reap.Step, purge.Step, purge.Generations}
+		ingress.Step, d.schedule, rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }
 
 // batchMax is how many commands are proposed before the loop waits for their results. It limits how far the log can be

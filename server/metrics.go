@@ -13,7 +13,6 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/counts"
 )
 
 // metrics are the counters and histograms of the server. docs/metrics.md describes them.
@@ -57,7 +56,7 @@ func (m *metrics) register(reg prometheus.Registerer, store *raftstore.Store) er
 	}
 	for _, c := range []prometheus.Collector{
 		m.commits, m.passes, m.commands, m.plans, m.lacking, collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), counts.Collector{Store: store},
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), rackCollector{Store: store},
 		gauge("slipway_raft_applied_index", "Index of the newest applied entry.", func() float64 {
 			return float64(store.View().Index())
 		}),

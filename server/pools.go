@@ -9,14 +9,14 @@ import (
 	"slipway/server/auth"
 	"slipway/server/aws"
 	"slipway/server/control"
-	"slipway/server/provider"
+	"slipway/server/pools"
 	"slipway/server/sizing"
 )
 
 // newProvider returns what adds machines to pools and removes them, while this server is the leader.
-func (s *Server) newProvider(secrets *control.Secrets) *provider.Runner {
+func (s *Server) newProvider(secrets *control.Secrets) *pools.Runner {
 	groups := aws.NewGroups(s.aws())
-	return provider.New(provider.Config{
+	return pools.New(pools.Config{
 		Store: s.store, Programs: s.cfg.PoolPrograms, Missing: sizing.Missing, Rand: randomSeed,
 		Now: time.Now, Log: s.cfg.Log, Secret: secrets.Webhook,
 		Group: groups.Open, Serves: s.targets.Serves,
@@ -25,8 +25,8 @@ func (s *Server) newProvider(secrets *control.Secrets) *provider.Runner {
 			sealed, err = secrets.SealMachine(id, secret)
 			return sealed, auth.Hash(secret), err
 		},
-		Machine: func(f *state.Fleet, id api.NodeID) (provider.Machine, error) {
-			v, m := s.store.View(), provider.Machine{ID: id, Pool: f.Pool}
+		Machine: func(f *state.Fleet, id api.NodeID) (pools.Machine, error) {
+			v, m := s.store.View(), pools.Machine{ID: id, Pool: f.Pool}
 			for _, one := range serverAddresses(v, s.leaderID()).Server {
 				m.Servers = append(m.Servers, one.Addr)
 			}

@@ -21,26 +21,23 @@ import (
 
 	"slipway/api/machine"
 	"slipway/api/pb"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/raftstore"
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
 	"slipway/server/aws"
 	"slipway/server/backups"
-	"slipway/server/bucket"
 	"slipway/server/control"
-	"slipway/server/counts"
+	"slipway/server/convox"
 	"slipway/server/dispatch"
+	"slipway/server/domains"
 	"slipway/server/forward"
 	"slipway/server/gossip"
-	"slipway/server/lines"
-	"slipway/server/link"
-	"slipway/server/lookup"
 	"slipway/server/objects"
-	"slipway/server/provider"
+	"slipway/server/pools"
+	"slipway/server/raftlink"
 	"slipway/server/registry"
-	"slipway/server/rest/conns"
 )
 
 // Config configures a Server.
@@ -88,7 +85,7 @@ type Config struct {
 	Died func(error)
 	// Lines answers questions about what this server logs, and SetDrains gets the drains for that. Both are nil if an
 	// agent in the same process does it.
-	Lines     lines.Answer
+	Lines     PeerAnswer
 	SetDrains func(*pb.Drains)
 	// Metrics is where the server registers its metrics; nil creates a registry.
 	Metrics *prometheus.Registry
@@ -102,7 +99,7 @@ type Server struct {
 	keyring   *keyring.Keyring
 	authority *authority
 	stored    atomic.Pointer[state.View] // see newestView
-	link      *link.Link
+	link      *raftlink.Link
 	gossip    *gossip.Gossip
 	forward   *forward.Forwarder
 	guard     *auth.Guard
@@ -124,7 +121,7 @@ type Server struct {
 	answers  canaryAnswers
 	control  *control.Server
 	backups  *backups.Runner
-	provider *provider.Runner
+	provider *pools.Runner
 	targets  *aws.Targets
 	registry *registry.Registry
 	asking   *http.Client // for questions to the other servers
@@ -175,7 +172,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := s.metrics.register(s.cfg.Metrics, s.store); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	if err := s.cfg.Metrics.Register(counts.Troubles{Store: s.store, Find: s.control.Troubles}); err != nil {
+	if err := s.cfg.Metrics.Register(troublesCollector{Store: s.store, Find: s.control.Troubles}); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 	s.serveGRPC()
@@ -223,7 +220,7 @@ func (s *Server) openServices() (err error) {
 			if err != nil {
 				return nil, err
 			}
-			return bucket.Open(at.Info(), key)
+			return backups.OpenBucket(at.Info(), key)
 		},
 	})
 	s.targets = aws.NewTargets(s.aws())
@@ -243,7 +240,7 @@ func (s *Server) openServices() (err error) {
 		NextOf:           s.provider.Next,
 		AWSNumber:        s.aws().Number,
 		AWSValues:        s.aws().Values,
-		Resolver:         lookup.NewResolver(s.cfg.Resolver),
+		Resolver:         domains.NewResolver(s.cfg.Resolver),
 	})
 	return nil
 }
@@ -317,7 +314,7 @@ func (s *Server) Trust() []byte { return s.identity.Trust() }
 // Run serves until ctx ends or a part fails.
 func (s *Server) Run(ctx context.Context) error {
 	defer s.close()
-	open := conns.NewTable()
+	open := convox.NewConnTable()
 	web := &http.Server{Handler: s.closeStaleConns(s.routes()), TLSConfig: s.identity.Server(),
 		ReadHeaderTimeout: 10 * time.Second, ConnContext: open.Context, ConnState: open.Changed,
 		ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug)}

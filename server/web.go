@@ -14,8 +14,8 @@ import (
 
 	"slipway/api/machine"
 	"slipway/server/console"
+	"slipway/server/convox"
 	"slipway/server/forward"
-	"slipway/server/rest"
 )
 
 // memoryListener is an in-memory listener. The REST API calls the gRPC server of this process through it, so that its
@@ -94,7 +94,7 @@ func (s *Server) routes() http.Handler {
 	})
 	mux.Handle(console.Path,
 		console.New(console.Config{Conn: s.selfConn, Now: time.Now, Log: s.cfg.Log.With("part", "console")}))
-	mux.Handle("/", rest.New(rest.Config{
+	mux.Handle("/", convox.New(convox.Config{
 		Conn: s.selfConn, Sources: sourceFiles{s.sources, s}, Now: time.Now, Log: s.cfg.Log.With("part", "rest"),
 	}))
 	return mux

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // The suffixes of files beside the volume of a database.

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // load returns the table that the router stored last. If it cannot be read, the router starts without routes and waits

@@ -31,8 +31,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"slipway/api"
-	"slipway/durable"
 	"slipway/e2e/ports"
+	"slipway/internal/durable"
 )
 
 // certificate makes a certificate for the names, with its key, as PEM.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable/history"
+	"slipway/internal/history"
 )
 
 const (

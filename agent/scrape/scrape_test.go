@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/durable/history"
+	"slipway/internal/history"
 )
 
 // scrape returns what is kept of a process that answers with h.

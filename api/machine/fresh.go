@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // The files of an identity.

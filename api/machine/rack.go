@@ -14,7 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // rackFile has what a machine stores about its rack, next to its identity.

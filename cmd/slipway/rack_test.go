@@ -24,10 +24,10 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server"
 	"slipway/server/auth"
+	"slipway/server/certificates"
 	"slipway/server/control"
 	"slipway/server/objects"
 	"slipway/server/steps"
-	"slipway/server/zones"
 )
 
 // testRack is a rack with one server and a simulated node.
@@ -72,7 +72,7 @@ func startRack(t testing.TB) *testRack {
 	service := control.New(control.Config{
 		Store: store, Keyring: keys, Objects: blobStore{blobs}, Agents: agent, Callers: callers{}, Scheduler: server.Planner{},
 		Rand: mint, Now: time.Now, Log: slog.New(slog.DiscardHandler), Version: "test",
-		NewAuthority: r.newAuthority, Images: listedImages{new(sync.Map)}, CheckDNSProvider: zones.New(zones.Config{}).Check,
+		NewAuthority: r.newAuthority, Images: listedImages{new(sync.Map)}, CheckDNSProvider: certificates.NewDNS(certificates.DNSConfig{}).Check,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup

@@ -25,7 +25,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/cmd/slipwayd/tools"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/runtime/containerd"
 )
 

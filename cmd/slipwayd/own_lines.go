@@ -12,7 +12,7 @@ import (
 	"slipway/agent/logs"
 	"slipway/agent/router/accesslog"
 	"slipway/api/pb"
-	"slipway/server/lines"
+	"slipway/server"
 )
 
 // ownLines keeps what this program logs beside the lines of processes, so that `slipway rack logs` and drains find it.
@@ -118,7 +118,7 @@ func (s *serverLines) run(ctx context.Context) {
 }
 
 // answer answers the questions of other servers, as an agent does.
-func (s *serverLines) answer(ctx context.Context, open *pb.Open, to lines.Stream) error {
+func (s *serverLines) answer(ctx context.Context, open *pb.Open, to server.PeerStream) error {
 	if open.GetKind() == "drains" {
 		return s.drains.Serve(ctx, open, to)
 	}

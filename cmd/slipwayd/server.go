@@ -15,7 +15,7 @@ import (
 	"slipway/api"
 	"slipway/server"
 	"slipway/server/kms"
-	"slipway/server/provider"
+	"slipway/server/pools"
 )
 
 // serverGCPercent is how much a server's heap may grow before a garbage collection. With a million processes, a fifth
@@ -62,7 +62,7 @@ func (f *serverFlags) register(cmd *cobra.Command) {
 func (f *serverFlags) registerCluster(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.privileged, "allow-privileged", false,
 		"accept manifests with privileged services; the nodes that run them need this flag too")
-	cmd.Flags().StringVar(&f.poolPrograms, "pool-programs", provider.ProgramsDefault,
+	cmd.Flags().StringVar(&f.poolPrograms, "pool-programs", pools.ProgramsDefault,
 		"directory with the programs that may create machines for pools; empty allows none")
 	cmd.Flags().StringVar(&f.kmsKey, "kms-key", "",
 		`ARN or alias of a KMS key of AWS that encrypts the keyring on the disk of this server; "none" decrypts it again; if empty, the keyring stays as it is`)

@@ -19,7 +19,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/server"
-	"slipway/server/rest"
+	convoxapi "slipway/server/convox"
 )
 
 // convox is a client of the rack API of Convox. It sends what the CLI of Convox sends.
@@ -27,16 +27,16 @@ type convox struct {
 	r       *rack
 	version string // the version that the client reports
 	http    *http.Client
-	tokens  map[string]string   // by the right that they give; "other" is for another app
-	rows    map[string]rest.Row // of the table of the API, by method and path
-	asked   map[string]bool     // the rows that were requested
+	tokens  map[string]string        // by the right that they give; "other" is for another app
+	rows    map[string]convoxapi.Row // of the table of the API, by method and path
+	asked   map[string]bool          // the rows that were requested
 	known   map[string]string
 }
 
 func newConvox(r *rack) *convox {
-	c := &convox{r: r, version: "dev", tokens: map[string]string{}, rows: map[string]rest.Row{}, asked: map[string]bool{}, known: map[string]string{}}
+	c := &convox{r: r, version: "dev", tokens: map[string]string{}, rows: map[string]convoxapi.Row{}, asked: map[string]bool{}, known: map[string]string{}}
 	c.http = c.program().http
-	for _, row := range rest.Table() {
+	for _, row := range convoxapi.Table() {
 		c.rows[row.Method+" "+row.Path] = row
 	}
 	// The tokens are created as "convox rack access" creates them.
@@ -147,7 +147,7 @@ func (c *convox) expect(a ask) (ok bool) {
 
 // refused makes a request as every caller who may not make it. The rack must change nothing: the next requests rely on
 // that.
-func (c *convox) refused(a ask, row rest.Row) {
+func (c *convox) refused(a ask, row convoxapi.Row) {
 	c.r.t.Helper()
 	callers := map[string]string{"nobody": "", "read": "may not (deploy|administer)", "deploy": "may not administer", "other": `does not reach app "shop"`}
 	for caller, says := range callers {
@@ -325,7 +325,7 @@ func (c *convox) settle(a ask) {
 }
 
 // lacks checks the answer to a request that the rack does not support.
-func (c *convox) lacks(name string, row rest.Row) {
+func (c *convox) lacks(name string, row convoxapi.Row) {
 	a := ask{row: name, path: strings.NewReplacer("{", "", "}", "", "...", "").Replace(row.Path), status: http.StatusNotImplemented, want: "^" + regexp.QuoteMeta(row.Unsupported) + "\n$"}
 	if row.Method == "SOCKET" {
 		a.want = "^ERROR: " + a.want[1:]

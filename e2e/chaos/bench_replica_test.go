@@ -20,7 +20,7 @@ import (
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/codec"
 	"slipway/raftstore/state"
-	"slipway/server/link"
+	"slipway/server/raftlink"
 )
 
 // written takes the writes of a benchmark.
@@ -46,7 +46,7 @@ func transportOf(dir string) (raft.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return link.New(l, self, epoch, slog.New(slog.DiscardHandler)).Transport(), nil
+	return raftlink.New(l, self, epoch, slog.New(slog.DiscardHandler)).Transport(), nil
 }
 
 // storeReplica has the state of a rack.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // File is the name of the key file in the data directory.

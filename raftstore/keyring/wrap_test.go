@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // vault is a Wrapper. It keeps the keys that it has made, by what it has returned for them.

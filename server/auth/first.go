@@ -9,7 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/machine"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // These files hold the authority of a new rack until the replicated state has it.

@@ -18,7 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"slipway/api/managed"
-	"slipway/awsjson"
+	"slipway/internal/awsjson"
 	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )

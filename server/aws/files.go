@@ -12,7 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	"slipway/awsjson"
+	"slipway/internal/awsjson"
 	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"slipway/api"
-	"slipway/api/pools"
+	phases "slipway/api/pools"
 	"slipway/raftstore/state"
-	"slipway/server/provider"
+	"slipway/server/pools"
 )
 
 // Groups gets the machines of pools from Auto Scaling groups. It is for one server, and makes one call after the other:
@@ -30,7 +30,7 @@ type Groups struct {
 func NewGroups(cfg Config) *Groups { return &Groups{Config: cfg, turn: make(chan struct{}, 1)} }
 
 // Open returns the Auto Scaling group of a pool.
-func (g *Groups) Open(f *state.Fleet) (provider.Provider, error) { return group{g, f}, nil }
+func (g *Groups) Open(f *state.Fleet) (pools.Provider, error) { return group{g, f}, nil }
 
 // group is the Auto Scaling group of a pool. AWS chooses the IDs of its machines, and a node has that of its machine.
 type group struct {
@@ -111,7 +111,7 @@ func counts(one types.Instance) bool {
 	return strings.HasPrefix(string(one.LifecycleState), "Pending") || one.LifecycleState == types.LifecycleStateInService
 }
 
-// List implements provider.Provider. A machine that ends is only of interest to the rack if it has a record.
+// List implements pools.Provider. A machine that ends is only of interest to the rack if it has a record.
 func (g group) List(ctx context.Context, _ api.PoolName) (ids []api.NodeID, err error) {
 	now, err := g.read(ctx)
 	if err != nil {
@@ -127,9 +127,9 @@ func (g group) List(ctx context.Context, _ api.PoolName) (ids []api.NodeID, err 
 	return ids, nil
 }
 
-// Add implements provider.Provider. It does not add one to the size of the group, but makes the size what the records
+// Add implements pools.Provider. It does not add one to the size of the group, but makes the size what the records
 // say: the machines on record that the group has, and those that were asked for. So a repeated call changes nothing.
-func (g group) Add(ctx context.Context, m provider.Machine) error {
+func (g group) Add(ctx context.Context, m pools.Machine) error {
 	now, err := g.read(ctx)
 	if err != nil {
 		return err
@@ -149,11 +149,11 @@ func (g group) Add(ctx context.Context, m provider.Machine) error {
 		}
 	}
 	i, _ := f.Machine(m.ID)
-	if i == len(f.Machines) || f.Machines[i].ID != m.ID || f.Machines[i].Phase != pools.Asked {
+	if i == len(f.Machines) || f.Machines[i].ID != m.ID || f.Machines[i].Phase != phases.Asked {
 		return nil // it has got its ID in the meantime
 	}
 	for _, other := range f.Machines[:i+1] {
-		if other.Phase == pools.Asked {
+		if other.Phase == phases.Asked {
 			want++
 		}
 	}
@@ -222,8 +222,8 @@ func machines(n int) string {
 	return fmt.Sprintf("%d machines", n)
 }
 
-// Remove implements provider.Provider. It ends this machine and no other, and makes the group smaller in the same call.
-func (g group) Remove(ctx context.Context, m provider.Machine) error {
+// Remove implements pools.Provider. It ends this machine and no other, and makes the group smaller in the same call.
+func (g group) Remove(ctx context.Context, m pools.Machine) error {
 	now, err := g.read(ctx)
 	if err != nil {
 		return err

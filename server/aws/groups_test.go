@@ -18,8 +18,8 @@ import (
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
-	"slipway/server/provider"
-	"slipway/server/steps/pools"
+	"slipway/server/pools"
+	step "slipway/server/steps/pools"
 )
 
 // fleet is a rack with a pool that gets its machines from an Auto Scaling group. Its leaders die as those of rack do.
@@ -47,7 +47,7 @@ func (f *fleet) config() Config {
 }
 
 // missing stands for the scheduler.
-func (f *fleet) missing(v *state.View, t pools.Trial, _ time.Time, _ *api.IDs) (int, error) {
+func (f *fleet) missing(v *state.View, t step.Trial, _ time.Time, _ *api.IDs) (int, error) {
 	have := t.Add - len(t.Without)
 	for n := range v.Nodes() {
 		if n.Pool == t.Pool && n.Eligible() {
@@ -102,13 +102,13 @@ func (f *fleet) lead(d time.Duration) {
 func (f *fleet) term(d time.Duration) {
 	f.t.Helper()
 	balancers := NewTargets(f.config())
-	r := provider.New(provider.Config{
+	r := pools.New(pools.Config{
 		Serves: balancers.Serves,
 		Store:  f, Group: NewGroups(f.config()).Open, Missing: f.missing, Rand: f.random, Now: time.Now,
 		Log:       slog.New(slog.DiscardHandler),
 		NewSecret: func(api.NodeID) (sealed, hash []byte, err error) { return []byte("s"), []byte("h"), nil },
-		Machine: func(one *state.Fleet, id api.NodeID) (provider.Machine, error) {
-			return provider.Machine{ID: id, Pool: one.Pool}, nil
+		Machine: func(one *state.Fleet, id api.NodeID) (pools.Machine, error) {
+			return pools.Machine{ID: id, Pool: one.Pool}, nil
 		},
 	})
 	ctx, cancel := contextFor(f.t, d)

@@ -9,7 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	"slipway/awsjson"
+	"slipway/internal/awsjson"
 )
 
 // Values asks AWS for what references stand for. It stops at the first error.

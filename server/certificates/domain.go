@@ -14,7 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/server/lookup"
+	"slipway/server/domains"
 )
 
 const (
@@ -26,9 +26,9 @@ const (
 
 // resolve returns the addresses of a host. An authority can reach no others.
 func (r *runner) resolve(ctx context.Context, v *state.View, host string) ([]netip.Addr, error) {
-	all, err := lookup.Addresses(ctx, r.Resolver, host)
+	all, err := domains.Addresses(ctx, r.Resolver, host)
 	if err == nil && len(all) == 0 {
-		err = fmt.Errorf("%s has no DNS record; let it lead to %s", host, lookup.Routers(v))
+		err = fmt.Errorf("%s has no DNS record; let it lead to %s", host, domains.Routers(v))
 	}
 	return all, err
 }
@@ -129,5 +129,5 @@ func (s *routersSolver) check(ctx context.Context, v *state.View, q acme.Challen
 		return nil
 	}
 	return fmt.Errorf("%s leads to %s, where something else answers the authority, with status %d; let %s lead to %s",
-		host, peer, res.StatusCode, host, lookup.Routers(v))
+		host, peer, res.StatusCode, host, domains.Routers(v))
 }

@@ -24,7 +24,6 @@ import (
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/control"
-	"slipway/server/zones"
 )
 
 // rack is a state in memory with one node, whose router answers the questions of an authority.
@@ -177,7 +176,7 @@ func (r *rack) lead() (stop func()) {
 // leadUntil runs the loop until a context ends, and returns a function that waits for its end.
 func (r *rack) leadUntil(ctx context.Context) (wait func()) {
 	ended := make(chan error, 1)
-	dns := zones.New(zones.Config{Resolver: r.dns.Addr, Dial: r.dial, Programs: "/"})
+	dns := NewDNS(DNSConfig{Resolver: r.dns.Addr, Dial: r.dial, Programs: "/"})
 	go func() {
 		ended <- Run(ctx, Config{
 			Store: r, Secrets: r.secrets, Resolver: r.dns.Resolver(), Dial: r.dial, Now: r.now,

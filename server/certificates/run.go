@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"slipway/raftstore/state"
-	"slipway/server/lookup"
+	"slipway/server/domains"
 	"slipway/server/steps"
 	"slipway/server/steps/certificates"
 )
@@ -44,7 +44,7 @@ type Zones interface {
 type Config struct {
 	Store    Store
 	Secrets  Secrets
-	Resolver lookup.Resolver
+	Resolver domains.Resolver
 	// Dial connects to an address that a domain leads to.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Zones returns a DNS provider with its variables.

@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/control/bundle"
+	"slipway/server/certificates/bundle"
 	"slipway/server/steps/certificates"
 )
 

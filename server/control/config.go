@@ -11,10 +11,10 @@ import (
 	"slipway/api/managed"
 	"slipway/api/pb"
 	"slipway/api/pools"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
-	"slipway/server/lookup"
+	"slipway/server/domains"
 )
 
 // Images is the part of the registry that exports and imports need.
@@ -194,5 +194,5 @@ type Config struct {
 	// CheckDNSProvider checks the variables of a DNS provider.
 	CheckDNSProvider func(name string, variables map[string]string) error
 	// Resolver says where the domains of apps lead. Nil looks up nothing.
-	Resolver lookup.Resolver
+	Resolver domains.Resolver
 }

@@ -13,7 +13,7 @@ import (
 	"slipway/api/hostname"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/lookup"
+	"slipway/server/domains"
 )
 
 // ListDomains lists the host names of the apps that the caller may see, and those that such an app waits for. If an
@@ -36,7 +36,7 @@ func (s *Server) domainsOf(ctx context.Context, r *pb.AppRequest) (*state.View, 
 		return app != "" && (r.GetApp() == "" || r.GetApp() == string(app)) && s.cfg.Callers.Visible(ctx, app)
 	}
 	list := []api.Domain{}
-	for _, d := range domains(v) {
+	for _, d := range domainsIn(v) {
 		if visible(d.App) || visible(d.To) || slices.ContainsFunc(d.Others, visible) {
 			list = append(list, d)
 		}
@@ -44,9 +44,9 @@ func (s *Server) domainsOf(ctx context.Context, r *pb.AppRequest) (*state.View, 
 	return v, list, nil
 }
 
-// domains lists all host names: first those with a route, in the order of the route table, then those that have none
+// domainsIn lists all host names: first those with a route, in the order of the route table, then those that have none
 // yet.
-func domains(v *state.View) (list []api.Domain) {
+func domainsIn(v *state.View) (list []api.Domain) {
 	at := map[string]int{}
 	for _, route := range v.RouteTable().Routes {
 		hosts, to := slices.Clone(route.Hosts), map[string]string{}
@@ -204,7 +204,7 @@ func (s *Server) CheckDomains(ctx context.Context, r *pb.AppRequest) (*pb.Docume
 func (s *Server) lookUp(ctx context.Context, v *state.View, list []api.Domain) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	entrance := lookup.FindEntrance(ctx, s.cfg.Resolver, v)
+	entrance := domains.FindEntrance(ctx, s.cfg.Resolver, v)
 	var all errgroup.Group
 	all.SetLimit(lookupsMax)
 	for i := range list {

@@ -18,7 +18,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/raftstore/state"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/server"
 	"slipway/server/control"
 	"slipway/server/steps"

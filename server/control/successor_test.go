@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable/history"
+	"slipway/internal/history"
 	"slipway/raftstore/state"
 	"slipway/server/control"
 )

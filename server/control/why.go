@@ -11,7 +11,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/control/causes"
+	"slipway/server/troubles"
 )
 
 // whyLast is how many ended processes the explanation of a service includes.
@@ -64,7 +64,7 @@ func (s *Server) why(v *state.View, a *api.App, id string) (*whyBuilder, error) 
 	if p, ok := v.Process(api.ProcessID(id)); ok && p.App == a.Name {
 		w.process(p, 0)
 		w.Status = processStatus(p)
-		w.Failed = causes.Failure(p)
+		w.Failed = troubles.CauseOfFailure(p)
 		return w, nil
 	}
 	if d, ok := v.Deployment(api.DeploymentID(id)); ok && d.App == a.Name {
@@ -152,13 +152,13 @@ func (w *whyBuilder) app(a *api.App) {
 func (w *whyBuilder) process(p *api.Process, depth int) {
 	o, id := &p.Observed, string(p.ID)
 	if !p.Live() {
-		w.add(o.Finished, id, "%s", causes.Ending(p))
+		w.add(o.Finished, id, "%s", troubles.CauseOfEnd(p))
 	}
 	if p.Desired != api.DesiredRun {
 		w.add(p.DrainSince, id, "was taken out of service: %s", p.Reason)
 	}
 	if o.Probe != nil {
-		w.add(o.Probe.At, id, "%s", causes.Probe(o.Probe))
+		w.add(o.Probe.At, id, "%s", troubles.CauseOfProbe(o.Probe))
 	}
 	switch {
 	case !p.ReadyAt.IsZero():
@@ -176,7 +176,7 @@ func (w *whyBuilder) process(p *api.Process, depth int) {
 	if depth == 0 {
 		w.addPlacement(p)
 	}
-	w.add(p.Created, id, "was created%s: %s", causes.Creation(p), cmp.Or(p.Cause, "no cause was recorded"))
+	w.add(p.Created, id, "was created%s: %s", troubles.CauseOfCreation(p), cmp.Or(p.Cause, "no cause was recorded"))
 	if before, ok := w.replaced(p); ok && depth < whyDepth {
 		w.process(before, depth+1)
 		return
@@ -212,7 +212,7 @@ func (w *whyBuilder) origin(r *api.Release) {
 		}
 	}
 	w.add(r.Created, string(r.ID), "release v%d was created by %s%s", r.Number, cmp.Or(r.Author, "the rack"),
-		causes.Colon(r.Description))
+		troubles.AfterColon(r.Description))
 }
 
 // addNotes adds what a release asks for and the rack does not support. It may be the reason why the release fails.
@@ -233,7 +233,7 @@ func (w *whyBuilder) addNotes(id api.ReleaseID) {
 func (w *whyBuilder) deployment(d *api.Deployment) {
 	w.Status, w.Failed, w.Receipt = string(d.Status), d.Failure, d.Receipt
 	if d.Cause != "" || d.Status.Ended() {
-		w.add(d.Ended, string(d.ID), "%s%s", d.Status, causes.Colon(d.Cause))
+		w.add(d.Ended, string(d.ID), "%s%s", d.Status, troubles.AfterColon(d.Cause))
 	}
 	w.Canaries = w.canaries(w.view, d)
 	for _, c := range w.Canaries {
@@ -255,7 +255,7 @@ func (w *whyBuilder) deployment(d *api.Deployment) {
 			}
 		}
 		w.add(r.Created, string(r.ID), "release v%d was created by %s%s", r.Number, cmp.Or(r.Author, "the rack"),
-			causes.Colon(r.Description))
+			troubles.AfterColon(r.Description))
 	}
 }
 
@@ -269,7 +269,7 @@ func (w *whyBuilder) release(a *api.App, r *api.Release) {
 	}
 	w.Status = "not deployed"
 	w.add(r.Created, string(r.ID), "release v%d was created by %s%s and never deployed", r.Number,
-		cmp.Or(r.Author, "the rack"), causes.Colon(r.Description))
+		cmp.Or(r.Author, "the rack"), troubles.AfterColon(r.Description))
 	if b, ok := w.view.Build(r.Build); ok {
 		w.build(b)
 	}
@@ -288,7 +288,7 @@ func (w *whyBuilder) build(b *api.Build) {
 	} else if !b.Started.IsZero() {
 		w.add(b.Started, id, "began in process %s", b.Process)
 	}
-	w.add(b.Created, id, "was started by %s%s", cmp.Or(b.Author, "the rack"), causes.Colon(b.Description))
+	w.add(b.Created, id, "was started by %s%s", cmp.Or(b.Author, "the rack"), troubles.AfterColon(b.Description))
 }
 
 // service explains what a service waits for, and how its last processes ended.
@@ -321,21 +321,21 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 		case !p.Ready:
 			text := "is " + processStatus(p)
 			if p.Observed.Probe != nil {
-				text += "; " + causes.Probe(p.Observed.Probe)
+				text += "; " + troubles.CauseOfProbe(p.Observed.Probe)
 			} else if p.Observed.Message != "" {
 				text += ": " + p.Observed.Message
 			}
 			w.add(p.Created, string(p.ID), "%s", text)
 			if w.Failed == nil {
-				w.Failed = causes.Failure(p)
+				w.Failed = troubles.CauseOfFailure(p)
 			}
 		}
 	}
 	slices.SortFunc(ended, func(x, y *api.Process) int { return y.Observed.Finished.Compare(x.Observed.Finished) })
 	for _, p := range ended[:min(whyLast, len(ended))] {
-		w.add(p.Observed.Finished, string(p.ID), "%s", causes.Ending(p))
+		w.add(p.Observed.Finished, string(p.ID), "%s", troubles.CauseOfEnd(p))
 		if w.Failed == nil && info.Ready < info.Count {
-			w.Failed = causes.Failure(p)
+			w.Failed = troubles.CauseOfFailure(p)
 		}
 	}
 	w.failedAfter(r)
@@ -346,7 +346,7 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 func (w *whyBuilder) failedAfter(r *api.Release) {
 	for d := range w.view.Deployments(r.App) {
 		if d.Release != r.ID && d.Status == api.DeployFailed {
-			w.add(d.Ended, string(d.ID), "of release %s failed%s; see: slipway why %s -a %s", d.Release, causes.Colon(d.Cause),
+			w.add(d.Ended, string(d.ID), "of release %s failed%s; see: slipway why %s -a %s", d.Release, troubles.AfterColon(d.Cause),
 				d.ID, d.App)
 		}
 		return
@@ -364,9 +364,9 @@ func (w *whyBuilder) node(id api.NodeID) string {
 // waiting returns why a process has no node.
 func (w *whyBuilder) waiting(p *api.Process) string {
 	if p.Observed.Message != "" {
-		return causes.Colon(p.Observed.Message)
+		return troubles.AfterColon(p.Observed.Message)
 	}
-	return causes.Colon(waitingReason(w.view, p))
+	return troubles.AfterColon(waitingReason(w.view, p))
 }
 
 // waitingReason returns why the scheduler has not placed a process.

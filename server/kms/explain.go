@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/awsjson"
+	"slipway/internal/awsjson"
 )
 
 // advice is what to do when KMS refuses a call, by its codes.

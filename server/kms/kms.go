@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 
 	"slipway/api"
-	"slipway/awsjson"
+	"slipway/internal/awsjson"
 )
 
 // callMax is how long a call may take, with its repetitions.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // PeerPath is the path for Handler.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 const (

@@ -22,8 +22,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"slipway/api"
-	"slipway/durable"
-	"slipway/server/registry/gate"
+	"slipway/internal/durable"
 	"slipway/server/registry/peers"
 )
 
@@ -124,7 +123,7 @@ type Registry struct {
 	driver driver.StorageDriver
 	// store accesses the same data without HTTP and authorisation.
 	store distribution.Namespace
-	gate  gate.Gate
+	gate  gate
 	// names is locked while GC deletes manifests, and read-locked by requests that ask whether one exists.
 	names sync.RWMutex
 

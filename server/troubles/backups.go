@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/server/control/causes"
 	"slipway/server/steps/backups"
 )
 
@@ -27,7 +26,7 @@ func (s *search) backups(a *api.App) {
 			if last.Status == api.BackupFailed {
 				t.Summary = fmt.Sprintf("the last backup of %s has failed", name)
 			}
-			t.Evidence = []string{fmt.Sprintf("backup %s%s", last.ID, causes.Colon(last.Message))}
+			t.Evidence = []string{fmt.Sprintf("backup %s%s", last.ID, AfterColon(last.Message))}
 		case late:
 			t.State, t.Summary, t.Since, t.Urgent = "late", "the backup of "+name+" is late", proved.Add(backupAge), true
 		case s.notStored(last):

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/server/control/causes"
 	"slipway/server/steps"
 )
 
@@ -209,9 +208,9 @@ func patience(spec *api.ServiceSpec) time.Duration {
 // unready describes a live copy that is not ready.
 func unready(p *api.Process) []string {
 	o := &p.Observed
-	text := fmt.Sprintf("%s is %s and not ready%s", p.ID, o.State, causes.Colon(o.Message))
+	text := fmt.Sprintf("%s is %s and not ready%s", p.ID, o.State, AfterColon(o.Message))
 	if o.Probe != nil {
-		text = fmt.Sprintf("%s fails its %s", p.ID, causes.Probe(o.Probe))
+		text = fmt.Sprintf("%s fails its %s", p.ID, CauseOfProbe(o.Probe))
 	}
 	return []string{text, lastLine(o.Lines.All())}
 }

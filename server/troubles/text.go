@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/server/control/causes"
 )
 
 const (
@@ -50,7 +49,7 @@ func clip(text string) string {
 
 // ending returns how a process ended, and its last line.
 func ending(p *api.Process) []string {
-	return []string{fmt.Sprintf("%s %s", p.ID, causes.Ending(p)), lastLine(p.Observed.Lines.All())}
+	return []string{fmt.Sprintf("%s %s", p.ID, CauseOfEnd(p)), lastLine(p.Observed.Lines.All())}
 }
 
 // lastLine describes the last line that is not empty; "" if there is none.

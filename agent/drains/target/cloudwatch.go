@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"slipway/api/endpoint"
-	"slipway/awsjson"
+	"slipway/internal/awsjson"
 )
 
 // Limits of CloudWatch for a batch. The queue of a drain is below that for the number of lines.

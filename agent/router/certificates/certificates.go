@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 const (

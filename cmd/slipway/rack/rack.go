@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/cmd/slipway/resources"
 	"slipway/cmd/slipway/shell"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 func (s CLI) rackCommand() *cobra.Command {

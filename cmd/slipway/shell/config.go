@@ -12,7 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // Config is the configuration file: the known racks, and which one is the default.

@@ -4,7 +4,7 @@ import (
 	"io"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // CheckOutput refuses to write binary data to a terminal, or to standard output together with JSON.

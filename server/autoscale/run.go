@@ -1,0 +1,98 @@
+package autoscale
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+	step "slipway/server/steps/autoscale"
+)
+
+// Store is the replicated state.
+type Store interface {
+	Propose(ctx context.Context, e state.Entry) (state.Result, error)
+	View() *state.View
+}
+
+// Config configures Run.
+type Config struct {
+	Store Store
+	// Loads returns the current load of the processes that were measured recently.
+	Loads func() map[api.ProcessID]api.Load
+	// Requests returns the requests a minute for each service that scales by them, and false if some are missing.
+	Requests func() (map[api.ServiceKey]float64, bool)
+	// Traffic returns what routers count of these services, and of those that may have no copy.
+	Traffic func() map[api.ServiceKey]api.ServiceRequests
+	// Held receives a value when requests wait for a copy.
+	Held <-chan struct{}
+	// Value answers a query about the metrics of an app.
+	Value func(ctx context.Context, app api.AppName, query string) (float64, error)
+	Now   func() time.Time
+	Log   *slog.Logger
+}
+
+// Run checks all services at regular intervals, and those that sleep when requests wait for them, until ctx ends. It
+// keeps their history only until then.
+func Run(ctx context.Context, cfg Config) error {
+	var known step.Histories
+	var asked sync.WaitGroup
+	defer asked.Wait()
+	queries := &answers{}
+	asked.Go(func() { queries.ask(ctx, cfg) })
+	tick := time.NewTicker(step.Interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-cfg.Held:
+			cfg.wake(ctx)
+		case <-tick.C:
+			measure := func() *step.Measured { return cfg.measure(queries) }
+			for _, c := range known.Step(cfg.Store.View(), measure) {
+				cfg.set(ctx, c)
+			}
+		}
+	}
+}
+
+// wake starts a copy of each service that sleeps and for which a request waits.
+func (c Config) wake(ctx context.Context) {
+	v := c.Store.View()
+	for key, t := range c.Traffic() {
+		a, ok := v.App(key.App)
+		if !ok || t.Held == 0 {
+			continue
+		}
+		spec, runs := v.Spec(a.Release, key.Service)
+		if s, ok := v.Service(key); ok && runs && steps.Sleeps(s, spec) {
+			h := step.History{}
+			if count, why := h.Sleep(c.Now(), 0, spec.Scale.Idle, step.Use{Held: t.Held}, nil); why != "" {
+				c.set(ctx, state.Autoscale{Key: key, Count: count, Reason: why})
+			}
+		}
+	}
+}
+
+// measure returns what is known of the load of all services.
+func (c Config) measure(queries *answers) *step.Measured {
+	m := &step.Measured{At: c.Now(), Loads: c.Loads(), Traffic: c.Traffic()}
+	m.Rates, m.Routers = c.Requests()
+	m.Query = func(app api.AppName, q api.ScaleQuery) step.Metric { return queries.metric(app, q, m.At) }
+	return m
+}
+
+// set gives a service a number of copies. An error for one service does not affect the others.
+func (c Config) set(ctx context.Context, scale state.Autoscale) {
+	res, err := c.Store.Propose(ctx, state.Entry{At: c.Now(), Actor: "rack", Command: scale})
+	if err == nil && res.Err != nil {
+		err = res.Err
+	}
+	if err != nil {
+		c.Log.Warn("service not scaled", "service", scale.Key.String(), "count", scale.Count, "err", err)
+	}
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// sourcesInUse returns the digests of the objects that are needed: backups, the sources of unfinished builds, and the
+// source of each app's newest build, which clients do not upload again if it has not changed.
+func sourcesInUse(v *state.View) map[string]bool {
+	keep := map[string]bool{}
+	for b := range v.BuildsOpen() {
+		keep[b.Source] = true
+	}
+	for a := range v.Apps() {
+		for b := range v.Builds(a.Name) {
+			keep[b.Source] = true
+			break
+		}
+	}
+	for b := range v.AllBackups() {
+		keep[b.Digest] = true
+	}
+	for d := range v.DeletedApps() { // a deleted app may be restored
+		for _, b := range d.Backups {
+			keep[b.Digest] = true
+		}
+	}
+	return keep
+}
+
+// imagesInUse returns the digests that a repository must keep, nil for all. The repository of an app keeps the images
+// of the builds that still exist, and a release that can be rolled back to keeps its build. A repository that belongs
+// to no app keeps everything.
+func imagesInUse(v *state.View, repo string) map[string]bool {
+	if api.CheckName("app", repo) != nil {
+		return nil
+	}
+	keep := map[string]bool{}
+	for b := range v.Builds(api.AppName(repo)) {
+		for _, image := range b.Images {
+			keep[image.Digest] = true
+		}
+	}
+	for d := range v.DeletedAppsNamed(api.AppName(repo)) { // a deleted app may be restored
+		for _, b := range d.Builds {
+			for _, image := range b.Images {
+				keep[image.Digest] = true
+			}
+		}
+	}
+	return keep
+}

@@ -1,0 +1,142 @@
+package convox
+
+import (
+	"archive/tar"
+	"bytes"
+	"errors"
+	"io"
+	"strconv"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/server/convox/shapes"
+)
+
+// pathMax limits the path of a file, pathsMax a list of paths, in bytes.
+const (
+	pathMax  = 4 << 10
+	pathsMax = 64 << 10
+)
+
+func fileRoutes() []route {
+	return []route{
+		{
+			method: "GET", path: "/apps/{app}/processes/{pid}/files",
+			summary: "Copy a file or a directory out of a process, as a tar", right: rightDeploy,
+			calls: []string{"Session"}, params: []param{
+				{name: "file", in: inQuery, required: true, most: pathMax, doc: "path in the process"},
+				{name: "tar-extra", in: inQuery, unsupported: true,
+					doc: "the rack creates the archive itself and has no such options"},
+			},
+			serve: func(c *call) error {
+				return c.stream(func(w io.Writer) error { return c.rack.CopyOut(c, c.app(), c.place(c.text("file")), w) })
+			},
+		},
+		{
+			method: "POST", path: "/apps/{app}/processes/{pid}/files", summary: "Unpack a tar at the root of a process",
+			right: rightDeploy,
+			calls: []string{"Session"}, body: "a tar", params: []param{
+				{name: "tar-extra", in: inQuery,
+					doc: "options of tar, separated by commas: --strip-components=N, --no-same-permissions, --no-same-owner"},
+			},
+			serve: copyIn,
+		},
+		{
+			method: "DELETE", path: "/apps/{app}/processes/{pid}/files",
+			summary: "Remove files of a process, with the rm of its image", right: rightDeploy,
+			calls: []string{"Session"}, params: []param{
+				{name: "files", in: inQuery, required: true, most: pathsMax,
+					doc: "paths, separated by commas, from the directory that the process works in"},
+			},
+			serve: removeFiles,
+		},
+	}
+}
+
+// place returns a path in the process that the request names.
+func (c *call) place(path string) client.Place {
+	return client.Place{Process: c.process(), Path: path}
+}
+
+func removeFiles(c *call) error {
+	var said bytes.Buffer
+	command := append([]string{"rm", "-f", "--"}, strings.Split(c.text("files"), ",")...)
+	code, err := c.rack.Exec(c, c.app(), client.Exec{Process: c.process(), Command: command},
+		client.Streams{Out: &said, Err: &said})
+	if err == nil && code != 0 {
+		err = api.Errorf(api.CodeConflict, "the files are not removed: rm ended with code %d: %s", code,
+			clip(shapes.OneLine(said.String())))
+	}
+	return c.ok(err)
+}
+
+func copyIn(c *call) error {
+	change, err := parseTarOptions(c.text("tar-extra"))
+	if err != nil {
+		return err
+	}
+	archive := io.Reader(c.r.Body)
+	if change != nil {
+		read, write := io.Pipe()
+		defer read.Close()
+		go func() { write.CloseWithError(rewrite(write, c.r.Body, change)) }() // ends with its reader
+		archive = read
+	}
+	return c.ok(c.rack.CopyIn(c, c.app(), c.place("/"), archive))
+}
+
+// parseTarOptions parses the options of tar that Convox accepts. The result changes an entry, and returns false if it
+// must not be unpacked. It is nil if the options change nothing: files always get the owner of the process, whatever
+// the archive says.
+func parseTarOptions(text string) (func(h *tar.Header) bool, error) {
+	strip, mask := 0, int64(0)
+	for option := range strings.SplitSeq(text, ",") {
+		value, isStrip := strings.CutPrefix(option, "--strip-components=")
+		n, err := strconv.Atoi(value)
+		switch {
+		case isStrip && err == nil && n >= 0:
+			strip = n
+		case option == "--no-same-permissions":
+			mask = 0o022
+		case option != "" && option != "--no-same-owner":
+			return nil, api.Errorf(api.CodeInvalid,
+				"parameter tar-extra: %q is none of --strip-components=N, --no-same-permissions and --no-same-owner", clip(option))
+		}
+	}
+	if strip == 0 && mask == 0 {
+		return nil, nil
+	}
+	return func(h *tar.Header) bool {
+		parts := strings.Split(strings.Trim(h.Name, "/"), "/")
+		if len(parts) <= strip {
+			return false
+		}
+		h.Name, h.Mode = strings.Join(parts[strip:], "/"), h.Mode&^mask
+		return true
+	}, nil
+}
+
+// rewrite copies a tar and changes its entries. It omits those for which change returns false.
+func rewrite(to io.Writer, from io.Reader, change func(h *tar.Header) bool) error {
+	in, out := tar.NewReader(from), tar.NewWriter(to)
+	for {
+		h, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			return out.Close()
+		}
+		if err != nil {
+			return api.Errorf(api.CodeInvalid, "the archive cannot be unpacked: %w", err)
+		}
+		if !change(h) {
+			continue
+		}
+		h.PAXRecords, h.Format = nil, tar.FormatUnknown // the old records may contain the old name
+		if err := out.WriteHeader(h); err != nil {
+			return api.Errorf(api.CodeInvalid, "the archive cannot be unpacked: %s: %w", clip(h.Name), err)
+		}
+		if _, err := io.Copy(out, in); err != nil {
+			return api.Errorf(api.CodeInvalid, "the archive cannot be unpacked: %s: %w", clip(h.Name), err)
+		}
+	}
+}

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package conns
-
-import "net"
-
-// disconnected always returns false on other systems, where racks do not run.
-func disconnected(net.Conn) bool { return false }

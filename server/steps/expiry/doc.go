@@ -1,2 +1,0 @@
-// Package expiry deletes apps when their time is over.
-package expiry
