@@ -15,7 +15,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/api/search"
-	"slipway/cmd/slipway/process"
+	"slipway/cmd/slipway/commands"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/control"
@@ -98,7 +98,7 @@ func (a *fakeAgent) next(v *state.View, p *api.Process) (api.ProcessStatus, bool
 	}
 	if code, ended := a.codes.Load(p.ID); ended {
 		o.State, o.ExitCode, o.Finished = api.StateExited, code.(int), now
-		if o.OOM = o.ExitCode == process.KilledCode; o.OOM {
+		if o.OOM = o.ExitCode == commands.KilledCode; o.OOM {
 			o.Message = "killed for memory: the limit is 512 MiB"
 		}
 		return o, true

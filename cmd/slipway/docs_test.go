@@ -12,7 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/cmd/slipway/rack"
+	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
 	"slipway/raftstore/state"
 	"slipway/server"
@@ -141,12 +141,12 @@ func docAnswer(t *testing.T, q *control.Inspector, words []string) string {
 	switch found.CommandPath() {
 	case "slipway explain":
 		e, err := q.Explain(flag("app"), args[0])
-		return printed(t, &out, err, rack.New(s).PrintExplanation(e))
+		return printed(t, &out, err, commands.New(s).PrintExplanation(e))
 	case "slipway why-not":
 		w, err := q.WhyNot(flag("app"), args[0], args[1])
-		return printed(t, &out, err, rack.New(s).PrintWhyNot(w))
+		return printed(t, &out, err, commands.New(s).PrintWhyNot(w))
 	case "slipway capacity":
-		return printed(t, &out, nil, rack.New(s).PrintCapacity(q.Capacity()))
+		return printed(t, &out, nil, commands.New(s).PrintCapacity(q.Capacity()))
 	case "slipway what-if scale":
 		counts := map[string]int64{}
 		for _, arg := range args {
@@ -165,7 +165,7 @@ func docAnswer(t *testing.T, q *control.Inspector, words []string) string {
 		t.Fatalf("slipway %q is not known to this test", words)
 	}
 	w, err := q.WhatIf(r)
-	return printed(t, &out, err, rack.New(s).PrintWhatIf(w))
+	return printed(t, &out, err, commands.New(s).PrintWhatIf(w))
 }
 
 func printed(t *testing.T, out *bytes.Buffer, errs ...error) string {

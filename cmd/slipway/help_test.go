@@ -9,12 +9,12 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
-// commands walks the tree of commands.
-func commands(c *cobra.Command, see func(*cobra.Command)) {
+// allCommands walks the tree of commands.
+func allCommands(c *cobra.Command, see func(*cobra.Command)) {
 	see(c)
 	for _, sub := range c.Commands() {
 		if sub.Name() != "help" {
-			commands(sub, see)
+			allCommands(sub, see)
 		}
 	}
 }
@@ -22,7 +22,7 @@ func commands(c *cobra.Command, see func(*cobra.Command)) {
 // Every command says what it does, with an example that is a valid command line of it.
 func TestEveryCommandHasAnExample(t *testing.T) {
 	n := 0
-	commands(rootCommand(shell.New(nil, nil, nil, nil)), func(c *cobra.Command) {
+	allCommands(rootCommand(shell.New(nil, nil, nil, nil)), func(c *cobra.Command) {
 		n++
 		if strings.Contains(c.CommandPath(), "completion ") {
 			return // cobra's own

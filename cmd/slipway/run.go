@@ -12,16 +12,8 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/cmd/slipway/apps"
-	"slipway/cmd/slipway/aws"
-	"slipway/cmd/slipway/certificates"
-	"slipway/cmd/slipway/deploy"
+	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/develop"
-	"slipway/cmd/slipway/drains"
-	"slipway/cmd/slipway/git"
-	"slipway/cmd/slipway/process"
-	"slipway/cmd/slipway/rack"
-	"slipway/cmd/slipway/resources"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -99,12 +91,8 @@ func rootCommand(s *shell.Shell) *cobra.Command {
 			panic(err) // the flag is missing above
 		}
 	}
-	for _, commands := range [][]*cobra.Command{
-		apps.Commands(s), deploy.Commands(s), process.Commands(s), resources.Commands(s), rack.Commands(s),
-		certificates.Commands(s), drains.Commands(s), git.Commands(s), aws.Commands(s), develop.Commands(s),
-	} {
-		root.AddCommand(commands...)
-	}
+	root.AddCommand(commands.New(s).All()...)
+	root.AddCommand(develop.Command(s))
 	shell.AddNoopFlags(root)
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {

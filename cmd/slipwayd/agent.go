@@ -24,7 +24,7 @@ import (
 	"slipway/agent/router"
 	"slipway/api"
 	"slipway/api/machine"
-	"slipway/cmd/slipwayd/tools"
+	"slipway/cmd/slipwayd/daemon"
 	"slipway/internal/history"
 	"slipway/runtime/containerd"
 )
@@ -52,7 +52,7 @@ func (f *agentFlags) check() error {
 }
 
 func (f *agentFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.containerd, "containerd", tools.ContainerdAuto, `"auto", "own", or the path of a socket`)
+	cmd.Flags().StringVar(&f.containerd, "containerd", daemon.ContainerdAuto, `"auto", "own", or the path of a socket`)
 	cmd.Flags().StringVar(&f.addr, "node-addr", "127.0.0.1", "address where other nodes reach this one")
 	cmd.Flags().StringVar(&f.host, "router-host", "127.0.0.1", "address that the router listens on")
 	cmd.Flags().StringVar(&f.metrics, "metrics-addr", "127.0.0.1:7423",
@@ -153,13 +153,13 @@ func runNode(
 	if err != nil {
 		return err
 	}
-	logger, err := tools.Sliplog()
+	logger, err := daemon.Sliplog()
 	if err != nil {
 		return err
 	}
 	engine, err := containerd.New(ctx, containerd.Config{
 		Socket: socket, Namespace: p.namespace(), Dir: p.run("containers"), Sliplog: logger, Cgroup: p.namespace(),
-		Init: tools.InitProgram(), Hosts: rackHosts(m.dir), Log: log,
+		Init: daemon.InitProgram(), Hosts: rackHosts(m.dir), Log: log,
 	})
 	if err != nil {
 		return err

@@ -15,7 +15,6 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipwayd/daemon"
-	"slipway/cmd/slipwayd/tools"
 )
 
 // ensureContainerd returns the socket of a containerd that answers, and starts one if necessary. If it is our own, it
@@ -23,13 +22,13 @@ import (
 func ensureContainerd(
 	ctx context.Context, p paths, which string, log *slog.Logger,
 ) (socket string, own *daemon.Daemon, err error) {
-	if which != tools.ContainerdAuto && which != tools.ContainerdOwn {
+	if which != daemon.ContainerdAuto && which != daemon.ContainerdOwn {
 		return which, nil, nil
 	}
-	if which == tools.ContainerdAuto {
-		system, err := usesSystem(ctx, p, func() bool { return answers(ctx, tools.SystemSocket) }, log)
+	if which == daemon.ContainerdAuto {
+		system, err := usesSystem(ctx, p, func() bool { return answers(ctx, daemon.SystemSocket) }, log)
 		if err != nil || system {
-			return tools.SystemSocket, nil, err
+			return daemon.SystemSocket, nil, err
 		}
 	}
 	path, err := exec.LookPath("containerd")
@@ -86,18 +85,18 @@ func usesSystem(ctx context.Context, p paths, answers func() bool, log *slog.Log
 		return false, fmt.Errorf("read which containerd this node uses: %w", err)
 	case len(choice) > 0:
 	case exists(p.data("containerd.toml")): // its images are there
-		choice = []byte(tools.ContainerdOwn)
+		choice = []byte(daemon.ContainerdOwn)
 	case err != nil && exists(p.data("node/agent.db")): // a node from before this file existed
 		choice = []byte("system")
 	case answers():
 		choice = []byte("system")
 	default:
-		choice = []byte(tools.ContainerdOwn)
+		choice = []byte(daemon.ContainerdOwn)
 	}
 	if err := os.WriteFile(p.data(choiceFile), choice, 0o600); err != nil {
 		return false, fmt.Errorf("note which containerd this node uses: %w", err)
 	}
-	if string(choice) == tools.ContainerdOwn {
+	if string(choice) == daemon.ContainerdOwn {
 		return false, nil
 	}
 	for told := false; !answers(); {

@@ -19,7 +19,6 @@ import (
 	"slipway/agent"
 	"slipway/api"
 	"slipway/cmd/slipwayd/daemon"
-	"slipway/cmd/slipwayd/tools"
 	"slipway/runtime"
 	"slipway/runtime/containerd"
 )
@@ -43,7 +42,7 @@ data stays: "slipwayd dev" continues with the same apps. This also cleans a mach
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", ".slipway", "data directory")
-	cmd.Flags().StringVar(&which, "containerd", tools.ContainerdAuto, `as given to dev`)
+	cmd.Flags().StringVar(&which, "containerd", daemon.ContainerdAuto, `as given to dev`)
 	return cmd
 }
 
@@ -79,10 +78,10 @@ func down(ctx context.Context, p paths, which string) error {
 // purge removes the containers; images stay in the daemon's data.
 func purge(ctx context.Context, p paths, which string) error {
 	socket := p.containerdSocket()
-	if which != tools.ContainerdAuto && which != tools.ContainerdOwn {
+	if which != daemon.ContainerdAuto && which != daemon.ContainerdOwn {
 		socket = which
-	} else if which == tools.ContainerdAuto && !answers(ctx, socket) {
-		socket = tools.SystemSocket
+	} else if which == daemon.ContainerdAuto && !answers(ctx, socket) {
+		socket = daemon.SystemSocket
 	}
 	if !answers(ctx, socket) {
 		return killOrphans(ctx, p)

@@ -25,8 +25,8 @@ import (
 	"slipway/agent/build"
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/cmd/slipwayd/daemon"
 	"slipway/cmd/slipwayd/images"
-	"slipway/cmd/slipwayd/tools"
 	"slipway/e2e/await"
 	"slipway/runtime/containerd"
 )
@@ -134,7 +134,7 @@ func newTestNode(t *testing.T) *testNode {
 	if out, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	socket, _, err := ensureContainerd(t.Context(), p, tools.ContainerdOwn, slog.New(slog.DiscardHandler))
+	socket, _, err := ensureContainerd(t.Context(), p, daemon.ContainerdOwn, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +212,7 @@ func (b *testNode) agent(t *testing.T, devices ...string) (stop func()) {
 
 // leave stops the node, and checks that it leaves nothing behind.
 func (b *testNode) leave(t *testing.T) {
-	if err := down(context.Background(), b.p, tools.ContainerdOwn); err != nil {
+	if err := down(context.Background(), b.p, daemon.ContainerdOwn); err != nil {
 		t.Error(err)
 	}
 	rules, err := exec.Command("nft", "list", "ruleset").CombinedOutput()

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"slipway/agent/drains"
+	"slipway/agent/logdrains"
 	"slipway/agent/logs"
 	"slipway/agent/router/accesslog"
 	"slipway/api/pb"
@@ -79,7 +79,7 @@ func (w lineWriter) Write(p []byte) (int, error) {
 type serverLines struct {
 	*ownLines
 	store  *logs.Store
-	drains *drains.Drains
+	drains *logdrains.Drains
 }
 
 func openServerLines(dir string, log *slog.Logger) (*serverLines, error) {
@@ -89,7 +89,7 @@ func openServerLines(dir string, log *slog.Logger) (*serverLines, error) {
 		return nil, err
 	}
 	name, _ := os.Hostname() // only for people
-	return &serverLines{own, store, drains.New(store, name, log)}, nil
+	return &serverLines{own, store, logdrains.New(store, name, log)}, nil
 }
 
 // collectEvery is how often old lines are deleted.

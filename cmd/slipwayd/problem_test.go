@@ -10,7 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/cmd/slipwayd/tools"
+	"slipway/cmd/slipwayd/daemon"
 	"slipway/server"
 )
 
@@ -52,7 +52,7 @@ func TestAgentSaysWhyItDoesNotStart(t *testing.T) {
 		return string(text)
 	}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	err = runAgent(t.Context(), b.p, agentFlags{containerd: tools.ContainerdOwn, addr: "10.192.0.7"}, joinFlags{servers: []string{s.GRPCAddr()}, token: read(server.JoinAgentTokenFile)}, log)
+	err = runAgent(t.Context(), b.p, agentFlags{containerd: daemon.ContainerdOwn, addr: "10.192.0.7"}, joinFlags{servers: []string{s.GRPCAddr()}, token: read(server.JoinAgentTokenFile)}, log)
 	const want = "the address 10.192.0.7 of this node lies inside the rack's network 10.192.0.0/10"
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Fatalf("the agent ended with %v", err)

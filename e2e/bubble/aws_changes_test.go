@@ -8,7 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/cmd/slipway/deploy"
+	"slipway/cmd/slipway/commands"
 	cli "slipway/cmd/slipway/shell"
 	"slipway/e2e/awsfake"
 )
@@ -18,7 +18,7 @@ func (r *rack) follow(text string) (code int, said string) {
 	r.t.Helper()
 	d := r.deploy("shop", text)
 	var out strings.Builder
-	err := deploy.New(cli.New(nil, &out, &out, nil)).WatchDeployment(r.ctx, r.Client, "shop", string(d.ID), false)
+	err := commands.New(cli.New(nil, &out, &out, nil)).WatchDeployment(r.ctx, r.Client, "shop", string(d.ID), false)
 	if err != nil {
 		out.WriteString("ERROR: " + err.Error())
 	}

@@ -7,8 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/tree"
-	"slipway/cmd/slipway/deploy"
-	"slipway/cmd/slipway/develop/diff"
+	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
 	"slipway/cmd/slipway/source"
 )
@@ -17,7 +16,7 @@ import (
 type build struct {
 	plan    *plan
 	id      api.BuildID // "" until it has ended
-	changes []diff.Change
+	changes []fileChange
 }
 
 // released tells the ID of a build, before it is deployed.
@@ -49,16 +48,16 @@ func (s *session) readFiles(ctx context.Context) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.files.SetRules(sources)
-	changes, err := s.files.LookAll()
+	s.files.setRules(sources)
+	changes, err := s.files.lookAll()
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range s.builds {
-		b.changes = diff.Merge(append(b.changes, changes...))
+		b.changes = mergeChanges(append(b.changes, changes...))
 	}
 	for _, f := range s.followers {
-		f.pending = diff.Merge(append(f.pending, changes...))
+		f.pending = mergeChanges(append(f.pending, changes...))
 	}
 	return readPlan(m, sources, env)
 }
@@ -80,7 +79,7 @@ func (s *session) newBuild(ctx context.Context) error {
 		return err
 	}
 	for _, f := range s.followers {
-		f.held, f.pending = diff.Merge(append(f.held, f.pending...)), nil
+		f.held, f.pending = mergeChanges(append(f.held, f.pending...)), nil
 	}
 	b := &build{plan: plan}
 	s.builds, s.building = append(s.builds, b), true
@@ -99,8 +98,8 @@ func (s *session) buildAndPromote(ctx context.Context, b *build, noCache bool) e
 	out := s.screen.writer("build")
 	out.ended = func() bool { return ctx.Err() != nil } // deploy would say that the deployment goes on
 	own.Out, own.Err, own.JSON = out, out, false
-	d := deploy.New(&own)
-	f := deploy.Development(s.flags.manifest, s.present.args, noCache)
+	d := commands.New(&own)
+	f := commands.Development(s.flags.manifest, s.present.args, noCache)
 	f.Edit = func(text string) (string, error) {
 		text, _ = withoutMissing(text, b.plan.env)
 		return forDeveloper(text, s.flags.services)
@@ -110,7 +109,7 @@ func (s *session) buildAndPromote(ctx context.Context, b *build, noCache bool) e
 		return err
 	}
 	s.released <- released{b, made.ID}
-	return d.AfterBuild(ctx, s.rack, s.app, made, deploy.PromoteFlags{Wait: true})
+	return d.AfterBuild(ctx, s.rack, s.app, made, commands.PromoteFlags{Wait: true})
 }
 
 // resume takes the active release instead of a build. What its image was built from is not known, so every file may
@@ -131,8 +130,8 @@ func (s *session) resume(ctx context.Context) error {
 	if b.id, err = s.buildOf(ctx, info.Release); err != nil {
 		return err
 	}
-	for _, e := range s.files.List() {
-		b.changes = append(b.changes, diff.Change{Before: tree.Entry{Path: e.Path, Type: e.Type, Mode: e.Mode}, After: e})
+	for _, e := range s.files.list() {
+		b.changes = append(b.changes, fileChange{before: tree.Entry{Path: e.Path, Type: e.Type, Mode: e.Mode}, after: e})
 	}
 	s.builds = append(s.builds, b)
 	s.built <- nil
@@ -156,7 +155,7 @@ func (s *session) afterBuild(ctx context.Context, failed error) error {
 		s.deployed = s.builds[len(s.builds)-1]
 	}
 	for _, f := range s.followers { // those that stay
-		f.held, f.pending = nil, diff.Merge(append(f.held, f.pending...))
+		f.held, f.pending = nil, mergeChanges(append(f.held, f.pending...))
 	}
 	if failed != nil && ctx.Err() == nil {
 		s.screen.print("start", shell.OneLine(failed.Error()), "the app goes on as it was; it is built again after the next change")

@@ -8,7 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/cmd/slipway/deploy"
+	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -58,7 +58,7 @@ func liveRelease(ctx context.Context, rack *client.Client, app api.AppInfo) (int
 		if err != nil {
 			return 0, err
 		}
-		if b.Description == deploy.ForDevelopment {
+		if b.Description == commands.ForDevelopment {
 			continue
 		}
 		if works, err := hasWork(ctx, rack, app); err != nil || works || id == coming {

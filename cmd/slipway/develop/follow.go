@@ -12,8 +12,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/tree"
-	"slipway/cmd/slipway/develop/diff"
-	"slipway/cmd/slipway/develop/local"
 )
 
 // triesMax is how often files are sent until the process has them.
@@ -32,9 +30,9 @@ type follower struct {
 	process api.ProcessID
 	dir     string
 	image   *image
-	pending []diff.Change // that the process may not have yet
-	held    []diff.Change // that wait for the build in progress: it has them
-	fresh   bool          // nothing was compared yet
+	pending []fileChange // that the process may not have yet
+	held    []fileChange // that wait for the build in progress: it has them
+	fresh   bool         // nothing was compared yet
 }
 
 // send sends files, and then compares: some may have changed while they were sent. It returns what it has sent.
@@ -83,8 +81,8 @@ func (f *follower) missing(ctx context.Context, files []file) (out []file, err e
 	if err != nil {
 		return nil, err
 	}
-	sum := func(e tree.Entry) string { return local.Sum(filepath.Join(f.dir, filepath.FromSlash(names[e.Path]))) }
-	for _, e := range diff.Missing(want, there, sum) {
+	sum := func(e tree.Entry) string { return fileSum(filepath.Join(f.dir, filepath.FromSlash(names[e.Path]))) }
+	for _, e := range missingChanges(want, there, sum) {
 		out = append(out, file{e, names[e.Path]})
 	}
 	return out, nil

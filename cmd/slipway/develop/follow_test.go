@@ -22,7 +22,6 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/api/tree"
-	"slipway/cmd/slipway/develop/local"
 	"slipway/cmd/slipway/develop/recipe"
 	"slipway/cmd/slipway/source"
 	"slipway/runtime"
@@ -169,7 +168,7 @@ func edit(r *rand.Rand, dir string) {
 // pair is the directory of a developer, and that of a process that follows it.
 type pair struct {
 	dir, process string
-	files        *local.Files
+	files        *localFiles
 	follower     *follower
 }
 
@@ -188,7 +187,7 @@ func newPair(t testing.TB) (p *pair, base string) {
 	must(err)
 	r, err := recipe.Read([]byte("FROM scratch\nCOPY . "+p.process+"\n"), "", nil)
 	must(err)
-	p.files, err = local.Open(sources.Dir(), sources)
+	p.files, err = watchFiles(sources.Dir(), sources)
 	must(err)
 	i := &image{context: ".", dockerfile: "Dockerfile", recipe: r, ignored: func(string) bool { return false }}
 	p.follower = &follower{remote: agent{}, dir: sources.Dir(), image: i}
@@ -209,7 +208,7 @@ func TestEditsInBurstsEndEqual(t *testing.T) {
 			for range 1 + r.IntN(40) {
 				edit(r, p.dir)
 			}
-			changes, err := p.files.LookAll()
+			changes, err := p.files.lookAll()
 			if err == nil {
 				_, err = p.follower.send(t.Context(), p.follower.image.wanted(changes))
 			}
@@ -226,8 +225,8 @@ func TestEventsSayWhereToLook(t *testing.T) {
 	p, base := newPair(t)
 	defer os.RemoveAll(base)
 	defer p.files.Close()
-	batches := make(chan local.Batch)
-	go p.files.Batches(t.Context(), batches)
+	batches := make(chan batch)
+	go p.files.batches(t.Context(), batches)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 20 {
 		for range 50 {

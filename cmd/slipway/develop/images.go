@@ -12,7 +12,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/tree"
-	"slipway/cmd/slipway/develop/diff"
 	"slipway/cmd/slipway/develop/recipe"
 	"slipway/cmd/slipway/source"
 	"slipway/manifest"
@@ -100,8 +99,8 @@ func readImage(s *manifest.Service, files *source.Files, env map[string]string) 
 }
 
 // effect returns what a changed file means for the image.
-func (i *image) effect(c diff.Change) recipe.Effect {
-	name := c.Path()
+func (i *image) effect(c fileChange) recipe.Effect {
+	name := c.path()
 	if i.context != "." {
 		var inside bool
 		if name, inside = strings.CutPrefix(name, i.context+"/"); !inside {
@@ -115,7 +114,7 @@ func (i *image) effect(c diff.Change) recipe.Effect {
 	if i.ignored(name) {
 		return recipe.Effect{}
 	}
-	dir := c.After.Type == tree.Dir || c.After.Type == tree.None && c.Before.Type == tree.Dir
+	dir := c.after.Type == tree.Dir || c.after.Type == tree.None && c.before.Type == tree.Dir
 	return i.recipe.Of(name, dir)
 }
 
@@ -127,10 +126,10 @@ type file struct {
 }
 
 // wanted returns what the processes of an image should have because of some changes.
-func (i *image) wanted(changes []diff.Change) (files []file) {
+func (i *image) wanted(changes []fileChange) (files []file) {
 	for _, c := range changes {
 		for _, to := range i.effect(c).Targets {
-			files = append(files, file{c.Wanted(to), c.Path()})
+			files = append(files, file{c.wanted(to), c.path()})
 		}
 	}
 	return order(files)
@@ -144,22 +143,22 @@ func order(files []file) []file {
 		entries = append(entries, f.Entry)
 	}
 	out := make([]file, 0, len(files))
-	for _, e := range diff.Order(entries) {
+	for _, e := range orderChanges(entries) {
 		out = append(out, file{e, local[e.Path]})
 	}
 	return out
 }
 
 // rebuild returns the first of some changes that needs a build, and why; "" if none does.
-func (p *plan) rebuild(changes []diff.Change) string {
+func (p *plan) rebuild(changes []fileChange) string {
 	for _, c := range changes {
-		if c.Path() == p.file {
-			return c.Path()
+		if c.path() == p.file {
+			return c.path()
 		}
 		for _, i := range p.images {
 			e := i.effect(c)
 			if e.Rebuild || i.restart && len(e.Targets) > 0 {
-				return c.Path()
+				return c.path()
 			}
 		}
 	}

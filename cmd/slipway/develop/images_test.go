@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"slipway/api/tree"
-	"slipway/cmd/slipway/develop/diff"
 	"slipway/cmd/slipway/source"
 )
 
@@ -51,7 +50,7 @@ services:
 		"front/Dockerfile": "build", "front/.dockerignore": "build", "back/go.mod": "build", "back/api.Dockerfile": "build",
 		"slipway.yml": "build", "jobs/run": "build", "jobs/other": "",
 	} {
-		changes := []diff.Change{{After: tree.Entry{Path: name, Type: tree.File}}}
+		changes := []fileChange{{after: tree.Entry{Path: name, Type: tree.File}}}
 		var got []string
 		for _, i := range p.images {
 			for _, f := range i.wanted(changes) {

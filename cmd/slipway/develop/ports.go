@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"slipway/api"
-	"slipway/cmd/slipway/process"
+	"slipway/cmd/slipway/commands"
 )
 
 // port is a port of a service or resource that is forwarded to this machine.
@@ -36,7 +36,7 @@ func (s *session) forward(ctx context.Context) error {
 		if s.forwarded[p] {
 			continue
 		}
-		at, serve, err := process.New(&said).Forward(ctx, s.rack, s.app, p.service, uint16(p.number), p.number+s.flags.shift)
+		at, serve, err := commands.New(&said).Forward(ctx, s.rack, s.app, p.service, uint16(p.number), p.number+s.flags.shift)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/cmd/slipway/deploy"
+	"slipway/cmd/slipway/commands"
 )
 
 // leaveMax limits the wait for the end of the app.
@@ -38,7 +38,7 @@ func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, ye
 	if err != nil && !created {
 		return nil, err
 	}
-	if err := deploy.New(s.Shell).EnsureApp(ctx, rack, app); err != nil {
+	if err := commands.New(s.Shell).EnsureApp(ctx, rack, app); err != nil {
 		return nil, err
 	}
 	lasting, stop := context.WithCancel(context.WithoutCancel(ctx)) // it outlives Ctrl-C

@@ -11,8 +11,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/cmd/slipway/develop/diff"
-	"slipway/cmd/slipway/develop/local"
 	"slipway/cmd/slipway/shell"
 	"slipway/cmd/slipway/source"
 )
@@ -31,7 +29,7 @@ type session struct {
 	flags   startFlags
 	screen  *screen
 
-	files     *local.Files
+	files     *localFiles
 	builds    []*build // newest last
 	deployed  *build   // the last one that was
 	followers map[api.ProcessID]*follower
@@ -82,11 +80,11 @@ func (s *session) run(ctx context.Context) error {
 	if err := begin(ctx); err != nil {
 		return err
 	}
-	batches, processes := make(chan local.Batch), make(chan struct{}, 1)
+	batches, processes := make(chan batch), make(chan struct{}, 1)
 	s.tasks.Go(func() { s.logs(ctx) })
 	s.tasks.Go(func() { s.watchProcesses(ctx, processes) })
 	if !s.flags.noSync {
-		s.tasks.Go(func() { s.files.Batches(ctx, batches) })
+		s.tasks.Go(func() { s.files.batches(ctx, batches) })
 	}
 	defer s.screen.show("")
 	return s.follow(ctx, batches, processes)
@@ -102,15 +100,15 @@ func (s *session) open() error {
 	if err != nil {
 		return err
 	}
-	s.files, err = local.Open(sources.Dir(), sources)
+	s.files, err = watchFiles(sources.Dir(), sources)
 	return err
 }
 
 // follow handles what happens, until ctx ends or the first build fails.
-func (s *session) follow(ctx context.Context, batches <-chan local.Batch, processes <-chan struct{}) error {
+func (s *session) follow(ctx context.Context, batches <-chan batch, processes <-chan struct{}) error {
 	compare, redraw := time.NewTimer(0), time.NewTimer(0)
 	for {
-		var changes []diff.Change
+		var changes []fileChange
 		var err error
 		select {
 		case <-ctx.Done():
@@ -135,7 +133,7 @@ func (s *session) follow(ctx context.Context, batches <-chan local.Batch, proces
 		case b := <-batches:
 			changes, err = s.files.Look(b)
 		case <-compare.C:
-			changes, err = s.files.LookAll()
+			changes, err = s.files.lookAll()
 		}
 		s.handle(ctx, changes, err)
 		if next := s.nextLook(len(changes) > 0); next > 0 {
@@ -146,7 +144,7 @@ func (s *session) follow(ctx context.Context, batches <-chan local.Batch, proces
 }
 
 // handle applies changes, and says what is wrong.
-func (s *session) handle(ctx context.Context, changes []diff.Change, err error) {
+func (s *session) handle(ctx context.Context, changes []fileChange, err error) {
 	if s.flags.noSync {
 		changes = nil
 	}
@@ -163,12 +161,12 @@ func (s *session) handle(ctx context.Context, changes []diff.Change, err error) 
 		s.since = s.Now()
 	}
 	s.tell(err)
-	s.tell(s.files.Short)
-	for _, name := range slices.Sorted(maps.Keys(s.files.Problems)) {
-		s.tell(fmt.Errorf("%s: %w", name, s.files.Problems[name]))
+	s.tell(s.files.short)
+	for _, name := range slices.Sorted(maps.Keys(s.files.problems)) {
+		s.tell(fmt.Errorf("%s: %w", name, s.files.problems[name]))
 	}
 	for _, c := range changes {
-		s.tell(s.files.BadScript(c))
+		s.tell(s.files.badScript(c))
 	}
 }
 
@@ -193,21 +191,21 @@ func (s *session) nextLook(changed bool) time.Duration {
 		s.pause = settle
 		return settle
 	}
-	return s.files.Slowly()
+	return s.files.slowly()
 }
 
 // apply brings changes into all processes, or begins a build.
-func (s *session) apply(ctx context.Context, changes []diff.Change) error {
+func (s *session) apply(ctx context.Context, changes []fileChange) error {
 	for _, b := range s.builds {
-		b.changes = diff.Merge(append(b.changes, changes...))
+		b.changes = mergeChanges(append(b.changes, changes...))
 	}
 	for _, f := range s.followers {
-		f.pending = diff.Merge(append(f.pending, changes...))
+		f.pending = mergeChanges(append(f.pending, changes...))
 	}
 	unknown := s.refresh(ctx)
 	why := s.builds[len(s.builds)-1].plan.rebuild(changes)
 	if s.failed && len(changes) > 0 {
-		why = changes[0].Path()
+		why = changes[0].path()
 	}
 	switch {
 	case why != "":

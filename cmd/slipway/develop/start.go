@@ -14,11 +14,8 @@ import (
 // CLI has the commands of this package.
 type CLI struct{ *shell.Shell }
 
-// Commands returns the commands of this package.
-func Commands(s *shell.Shell) []*cobra.Command {
-	v := CLI{s}
-	return []*cobra.Command{v.initCommand(), v.startCommand()}
-}
+// Command returns `slipway start`.
+func Command(s *shell.Shell) *cobra.Command { return CLI{s}.startCommand() }
 
 // startFlags are the flags of start.
 type startFlags struct {

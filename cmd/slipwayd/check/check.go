@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/api"
-	"slipway/cmd/slipwayd/tools"
+	"slipway/cmd/slipwayd/daemon"
 )
 
 // errUnfit means that the machine is not suitable for the role; the exit code is 1.
@@ -82,7 +82,7 @@ Exit codes: 0 the machine is ready, warnings included; 1 something failed; 2 a w
 	cmd.Flags().StringVar((*string)(&o.role), "role", string(roleServer),
 		"role of the machine: server, agent or dev (both)")
 	cmd.Flags().StringVar(&o.dir, "dir", "/var/lib/slipway", "data directory")
-	cmd.Flags().StringVar(&o.containerd, "containerd", tools.ContainerdAuto, "the same value as for agent or dev")
+	cmd.Flags().StringVar(&o.containerd, "containerd", daemon.ContainerdAuto, "the same value as for agent or dev")
 	cmd.Flags().StringVar(&o.listen, "listen", "", "check the ports of this address; all addresses if empty")
 	cmd.Flags().StringVar(&o.networkFlag, "network", "10.192.0.0/10",
 		"network of the processes, as set on the first server of the rack")

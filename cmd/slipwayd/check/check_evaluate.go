@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/cmd/slipwayd/tools"
+	"slipway/cmd/slipwayd/daemon"
 )
 
 // The requirements for a machine. Sizes and times are for the smallest useful rack.
@@ -198,7 +198,7 @@ func bootWith(parameter string) string {
 func (out *findings) programs(o *checkOptions, f *facts) {
 	if f.daemon != "" {
 		out.version(f, "containerd", "daemon "+f.daemon+" answers", f.daemon, containerdMin, "")
-	} else if o.containerd != tools.ContainerdAuto && o.containerd != tools.ContainerdOwn {
+	} else if o.containerd != daemon.ContainerdAuto && o.containerd != daemon.ContainerdOwn {
 		out.fail("program", "containerd", "systemctl enable --now containerd", "nothing answers at %s", o.containerd)
 	}
 	for _, p := range f.programs {

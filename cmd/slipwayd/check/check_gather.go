@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
-	"slipway/cmd/slipwayd/tools"
+	"slipway/cmd/slipwayd/daemon"
 )
 
 const (
@@ -162,9 +162,9 @@ func lookAtPrograms(ctx context.Context) (out []programFact) {
 	} {
 		out = append(out, lookAtProgram(ctx, p.name, p.args))
 	}
-	tini := programFact{name: "tini-static", path: tools.InitProgram()}
+	tini := programFact{name: "tini-static", path: daemon.InitProgram()}
 	logger := programFact{name: "sliplog"}
-	if path, err := tools.Sliplog(); err == nil {
+	if path, err := daemon.Sliplog(); err == nil {
 		logger.path = path
 	}
 	return append(out, tini, logger)
@@ -198,10 +198,10 @@ func lookAtProgram(ctx context.Context, name string, args []string) programFact 
 func daemonVersion(ctx context.Context, which string) string {
 	socket := which
 	switch which {
-	case tools.ContainerdOwn:
+	case daemon.ContainerdOwn:
 		return ""
-	case tools.ContainerdAuto:
-		socket = tools.SystemSocket
+	case daemon.ContainerdAuto:
+		socket = daemon.SystemSocket
 	}
 	if _, err := os.Stat(socket); err != nil {
 		return ""

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/cmd/slipwayd/tools"
+	"slipway/cmd/slipwayd/daemon"
 )
 
 // healthy returns the facts of a machine without problems.
@@ -40,7 +40,7 @@ func healthy(o *checkOptions) *facts {
 // optionsFor returns the options that the command uses for a role.
 func optionsFor(t *testing.T, r checkRole) *checkOptions {
 	t.Helper()
-	o := &checkOptions{role: r, dir: "/var/lib/slipway", containerd: tools.ContainerdAuto, http: 80, https: 443, networkFlag: "10.192.0.0/10"}
+	o := &checkOptions{role: r, dir: "/var/lib/slipway", containerd: daemon.ContainerdAuto, http: 80, https: 443, networkFlag: "10.192.0.0/10"}
 	if err := o.complete(func(string) bool { return false }); err != nil {
 		t.Fatal(err)
 	}

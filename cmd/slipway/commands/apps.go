@@ -1,0 +1,247 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) appsCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "apps", Short: "List and change apps", Example: "  slipway apps\n  slipway apps create hello",
+		Long: "List the apps of the rack. The subcommands create, describe and delete apps.",
+		Run:  func(ctx context.Context, _ []string) error { return s.listApps(ctx) },
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "list", Short: "List apps", Long: "List the apps of the rack.", Example: "  slipway apps list",
+			Run: func(ctx context.Context, _ []string) error { return s.listApps(ctx) },
+		}),
+		s.NewCommand(shell.Command{
+			Use: "create [NAME]", Short: "Create an app", Example: "  slipway apps create hello", Args: shell.Between(0, 1),
+			Long: "Create an app. Its name is part of its domain: <service>.<app>.<domain of the rack>.",
+			Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
+				return s.createApp(ctx, rack, app)
+			}),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "info [NAME]", Names: shell.AppNames, Short: "Describe an app", Long: "Describe an app.",
+			Example: "  slipway apps info hello", Args: shell.Between(0, 1),
+			Run: s.withApp(s.appInfo),
+		}),
+		s.deleteAppCommand(), s.undeleteAppCommand(), s.appVolumesCommand(),
+		s.NewCommand(shell.Command{
+			Use: "cancel [NAME]", Names: shell.AppNames, Short: "Cancel the deployment in progress",
+			Example: "  slipway apps cancel hello",
+			Long: "Cancel the deployment in progress and go back to the previous release. If the app is still being\n" +
+				"built, cancel the build.", Args: shell.Between(0, 1),
+			Run: s.withApp(s.cancelDeployment),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "wait [NAME]", Names: shell.AppNames, Short: "Wait until no deployment is in progress",
+			Example: "  slipway apps wait hello",
+			Long: "Follow the build and the deployment in progress, and exit with their exit code. If nothing is in\n" +
+				"progress, exit at once.", Args: shell.Between(0, 1),
+			Run: s.withApp(s.waitForApp),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "lock [NAME]", Names: shell.AppNames, Short: "Protect an app from being deleted",
+			Example: "  slipway apps lock hello",
+			Long:    "Protect an app from being deleted until it is unlocked.", Args: shell.Between(0, 1),
+			Run: s.withApp(s.lockApp(true)),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "unlock [NAME]", Names: shell.AppNames, Short: "Allow an app to be deleted",
+			Example: "  slipway apps unlock hello", Long: "Allow an app to be deleted again.", Args: shell.Between(0, 1),
+			Run: s.withApp(s.lockApp(false)),
+		}),
+		s.pauseAppCommand(), s.resumeAppCommand(),
+		s.exportAppCommand(), s.importAppCommand(),
+	)
+	c.AddCommand(s.cloneCommand(), s.setAppCommand())
+	return c
+}
+
+// withApp returns the Run function of a command for one app, which can be named by the argument.
+func (s CLI) withApp(
+	do func(context.Context, *client.Client, api.AppName) error,
+) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		if err := s.setAppFromArgs(args); err != nil {
+			return err
+		}
+		rack, app, err := s.Open(ctx)
+		if err != nil {
+			return err
+		}
+		return do(ctx, rack, app)
+	}
+}
+
+// setAppFromArgs uses the argument, if there is one, as the name of the app.
+func (s CLI) setAppFromArgs(args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	if s.AppFlag != "" && s.AppFlag != args[0] {
+		return shell.Usage("you named two apps: %q and -a %q", args[0], s.AppFlag)
+	}
+	s.AppFlag = args[0]
+	return nil
+}
+
+func (s CLI) listApps(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	apps, err := rack.Apps(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(apps, func() error {
+		var rows [][]string
+		for _, a := range apps {
+			status := statusText(&a)
+			if paused := s.pausesText(a.Pauses); paused != "" {
+				status += ", " + paused
+			}
+			if end := s.Until(a.Expires); end != "" {
+				status += ", " + end
+			}
+			rows = append(rows, []string{string(a.Name), status, string(a.Release)})
+		}
+		return s.Table([]string{"APP", "STATUS", "RELEASE"}, rows)
+	})
+}
+
+// statusText returns the status of an app, with its troubles. Older racks only say which services are down.
+func statusText(a *api.AppInfo) string {
+	if a.Troubles.IsZero() {
+		return downText(a)
+	}
+	return a.Status + ", " + strings.Join(a.Troubles.All(), ", ")
+}
+
+// downText returns the status of an app, with the services that are down.
+func downText(a *api.AppInfo) string {
+	text := a.Status
+	for _, service := range a.Down.All() {
+		text += ", " + service + " is down"
+	}
+	return text
+}
+
+func (s CLI) createApp(ctx context.Context, rack *client.Client, app api.AppName) error {
+	var info api.AppInfo
+	err := s.Step("Creating "+string(app), func() (string, error) {
+		var err error
+		info, err = rack.CreateApp(ctx, app)
+		return "", err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(info, shell.Nothing)
+}
+
+func (s CLI) appInfo(ctx context.Context, rack *client.Client, app api.AppName) error {
+	info, err := rack.App(ctx, app)
+	if err != nil {
+		return err
+	}
+	if kept, err := rack.LogsKept(ctx, app); err == nil { // without it, the rest is still useful
+		info.Logs = &kept
+	}
+	return s.Print(info, func() error {
+		locked := "false"
+		if info.Locked {
+			locked = "true"
+		}
+		return s.PrintFields("Name", string(info.Name), "Status", downText(&info),
+			"Troubles", strings.Join(info.Troubles.All(), ", "), "Locked", locked,
+			"Release", string(info.Release),
+			"Deployment", string(info.Deployment), "Created", s.Ago(info.Created),
+			"Copy of", string(info.Origin), "Exists", s.Until(info.Expires), "Paused", s.pausesText(info.Pauses),
+			"Logs", s.keptText(info.Logs))
+	})
+}
+
+// keptText describes what nodes keep of the lines of an app.
+func (s CLI) keptText(k *api.LogsKept) string {
+	if k == nil {
+		return ""
+	}
+	text := k.Size.String()
+	if !k.Since.IsZero() {
+		text += ", the oldest line is from " + s.Ago(k.Since)
+	}
+	if p := k.Policy; p != nil && p.Days > 0 {
+		text += fmt.Sprintf("; kept for %s, up to %s on each node", shell.Count(p.Days, "day"), p.Size)
+	} else if p != nil {
+		text += fmt.Sprintf("; kept up to %s on each node", p.Size)
+	}
+	if len(k.Missing) > 0 {
+		text += fmt.Sprintf(" (without %s that did not answer)", shell.Count(len(k.Missing), "node"))
+	}
+	return text
+}
+
+func (s CLI) cancelDeployment(ctx context.Context, rack *client.Client, app api.AppName) error {
+	var d api.Deployment
+	err := s.Step("Cancelling deployment of "+string(app), func() (string, error) {
+		var err error
+		d, err = rack.CancelDeployment(ctx, app)
+		return cmp.Or(string(d.ID), d.Cause), err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(d, shell.Nothing)
+}
+
+// waitForApp follows the build or deployment in progress. If there is none, it prints the status of the app.
+func (s CLI) waitForApp(ctx context.Context, rack *client.Client, app api.AppName) error {
+	builds, err := rack.Builds(ctx, app)
+	if err != nil {
+		return err
+	}
+	for _, b := range builds {
+		if b.Promote && !b.Status.Ended() {
+			return s.attachDeployment(ctx, rack, app, PromoteFlags{Wait: true})
+		}
+	}
+	info, err := rack.App(ctx, app)
+	if err != nil {
+		return err
+	}
+	if info.Status != "updating" && info.Status != "rolling-back" {
+		return s.Print(info, func() error { return s.Println(fmt.Sprintf("%s is %s", app, statusText(&info))) })
+	}
+	return s.WatchDeployment(ctx, rack, app, "", false)
+}
+
+func (s CLI) lockApp(locked bool) func(context.Context, *client.Client, api.AppName) error {
+	what := "Unlocking "
+	if locked {
+		what = "Locking "
+	}
+	return func(ctx context.Context, rack *client.Client, app api.AppName) error {
+		err := s.Step(what+string(app), func() (string, error) { return "", rack.LockApp(ctx, app, locked) })
+		if err != nil || !s.JSON {
+			return err
+		}
+		info, err := rack.App(ctx, app)
+		if err != nil {
+			return err
+		}
+		return s.PrintJSON(info)
+	}
+}

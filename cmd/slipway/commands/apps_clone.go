@@ -1,0 +1,236 @@
+package commands
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/manifest"
+)
+
+func (s CLI) cloneCommand() *cobra.Command {
+	name, expires, data := "", "", false
+	c := s.NewCommand(shell.Command{
+		Use: "clone APP --name NEW", Names: shell.AppNames, Short: "Copy an app, for example to review a change",
+		Args: shell.Between(1, 1),
+		Long: "Create an app with the environment, the scale and the active release of another one, and deploy it.\n" +
+			"Its databases are new and empty; --with-data copies the data into them. Its volumes start empty. Host\n" +
+			"names stay with the other app, and timers are suspended. With --expires, the rack deletes the copy when\n" +
+			"its time is over.",
+		Example: "  slipway apps clone shop --name shop-pr-12 --expires 3d\n" +
+			"  slipway apps clone shop --name shop-test --with-data",
+		Run: func(ctx context.Context, args []string) error {
+			if err := api.CheckName("app", name); err != nil {
+				return shell.Usage("%w; name the copy with --name", err)
+			}
+			at, err := s.appEnd(expires)
+			if err != nil {
+				return err
+			}
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			return s.clone(ctx, rack, api.AppName(args[0]), api.AppName(name), at, data)
+		},
+	})
+	c.Flags().StringVar(&name, "name", "", "name of the copy")
+	c.Flags().StringVar(&expires, "expires", "", "delete the copy after this time: 3d, 12h (default: never)")
+	c.Flags().BoolVar(&data, "with-data", false, "copy the data of the databases")
+	return c
+}
+
+func (s CLI) setAppCommand() *cobra.Command {
+	expires := ""
+	c := s.NewCommand(shell.Command{
+		Use: "set NAME --expires TIME", Names: shell.AppNames, Short: "Set when the rack deletes an app",
+		Args: shell.Between(1, 1),
+		Long: "Set when the rack deletes an app, from now on. `never` removes the end. A locked app is not deleted\n" +
+			"before it is unlocked. You can bring a deleted app back for a day: slipway apps undelete.",
+		Example: "  slipway apps set shop-pr-12 --expires 7d\n  slipway apps set shop-pr-12 --expires never",
+		Run: func(ctx context.Context, args []string) error {
+			if expires == "" {
+				return shell.Usage("say when the app ends: --expires 3d, or --expires never")
+			}
+			at, err := s.appEnd(expires)
+			if err != nil {
+				return err
+			}
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			app := api.AppName(args[0])
+			if err := s.Step("Setting the end of "+args[0], func() (string, error) {
+				return s.Until(at), rack.ExpireApp(ctx, app, at)
+			}); err != nil {
+				return err
+			}
+			info, err := rack.App(ctx, app)
+			if err != nil {
+				return err
+			}
+			return s.Print(info, shell.Nothing)
+		},
+	})
+	c.Flags().StringVar(&expires, "expires", "", "time from now: 3d, 12h, or never")
+	return c
+}
+
+// appEnd returns when an app ends that has some time left; zero for never.
+func (s CLI) appEnd(text string) (time.Time, error) {
+	life, err := shell.ParseLife(text)
+	if err != nil || life == 0 {
+		return time.Time{}, err
+	}
+	return s.Now().Add(life), nil
+}
+
+// clone copies an app: first what it is, then its scale, and after the deployment its data.
+func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.AppName, at time.Time, data bool) error {
+	var build api.BuildInfo
+	err := s.Step("Copying "+string(origin)+" to "+string(app), func() (string, error) {
+		var err error
+		build, err = rack.CloneApp(ctx, origin, app, at)
+		return s.Until(at), err
+	})
+	if err != nil {
+		return err
+	}
+	err = s.promote(ctx, rack, app, string(build.Release), PromoteFlags{Wait: true})
+	if err != nil {
+		return err
+	}
+	services, err := rack.Services(ctx, origin)
+	if err != nil {
+		return err
+	}
+	for i := range services {
+		if o := services[i].Override; o != nil {
+			change := scaleOf(o)
+			if s := &services[i]; o.Count == nil && s.Max > 0 && (o.Min != nil || o.Max != nil) {
+				change.Min, change.Max = &s.Min, &s.Max
+			}
+			if change == (client.Scale{}) { // limits for autoscaling, which the manifest has turned off since
+				continue
+			}
+			if _, err := rack.Scale(ctx, app, services[i].Name, change); err != nil {
+				return err
+			}
+		}
+	}
+	if data {
+		if err := s.copyData(ctx, rack, origin, app); err != nil {
+			return err
+		}
+	}
+	s.NoteVolumes(ctx, rack, origin, "A copy does not get the files in volumes")
+	return s.sayWhatStays(ctx, rack, services, app)
+}
+
+// scaleOf returns the change that leads to an override.
+func scaleOf(o *api.ScaleOverride) client.Scale {
+	out := client.Scale{Count: o.Count}
+	if o.CPU != 0 {
+		out.CPU = &o.CPU
+	}
+	if o.Memory != 0 {
+		out.Memory = &o.Memory
+	}
+	return out
+}
+
+// sayWhatStays names the domains that the copy does not have.
+func (s CLI) sayWhatStays(ctx context.Context, rack *client.Client, before []api.ServiceInfo, app api.AppName) error {
+	now, err := rack.Services(ctx, app)
+	if err != nil {
+		return err
+	}
+	var stay []string
+	for _, was := range before {
+		for _, domain := range was.Domains {
+			if !slices.ContainsFunc(now, func(is api.ServiceInfo) bool { return slices.Contains(is.Domains, domain) }) {
+				stay = append(stay, domain)
+			}
+		}
+	}
+	if len(stay) > 0 {
+		s.Say("note: %s did not move: %s has its own addresses", shell.Clean(strings.Join(stay, ", ")), app)
+	}
+	timers, err := rack.Timers(ctx, app)
+	if len(timers) > 0 {
+		s.Say("note: the timers of %s are suspended; to start one: slipway timers resume %s -a %s", app, timers[0].Name, app)
+	}
+	return err
+}
+
+// copyData replaces the data of the databases of a copy with those of its origin.
+func (s CLI) copyData(ctx context.Context, rack *client.Client, origin, app api.AppName) error {
+	all, err := rack.Resources(ctx, app)
+	if err != nil {
+		return err
+	}
+	for _, r := range all {
+		tools := manifest.ToolsOf(r.Type)
+		if r.Process == "" || tools.Replace == "" && tools.Copy == "" {
+			s.Say("note: the data of %s (%s) cannot be copied", r.Name, r.Type)
+			continue
+		}
+		if err := s.Step("Copying the data of "+string(r.Name), func() (string, error) {
+			if tools.Replace != "" {
+				return "", replaceData(ctx, rack, origin, app, &r)
+			}
+			from, err := rack.Resource(ctx, origin, r.Name)
+			if err != nil {
+				return "", err
+			}
+			return "", copyCache(ctx, rack, cacheOfApp{from, origin}, cacheOfApp{r, app}, false)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dumpWhole writes all databases of a resource in the rack, with their roles; of one elsewhere only the app's.
+func dumpWhole(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName, w io.Writer) error {
+	r, err := rack.Resource(ctx, app, name)
+	if err != nil {
+		return err
+	}
+	if r.Process == "" {
+		return rack.Export(ctx, app, name, w)
+	}
+	var said bytes.Buffer
+	backup := client.Exec{Process: r.Process, Command: []string{"sh", "-c", manifest.ToolsOf(r.Type).Backup}}
+	code, err := rack.Exec(ctx, app, backup, client.Streams{Out: w, Err: &said})
+	if err == nil && code != 0 {
+		err = api.Errorf(api.CodeInternal, "the dump of %s of app %s ended with code %d: %s", name, app, code,
+			bytes.TrimSpace(said.Bytes()))
+	}
+	return err
+}
+
+// replaceData loads a dump of the origin into a database of the copy.
+func replaceData(ctx context.Context, rack *client.Client, origin, app api.AppName, r *api.ResourceInfo) error {
+	tools := manifest.ToolsOf(r.Type)
+	dump, w := io.Pipe()
+	defer dump.Close() // ends the export
+	go func() { w.CloseWithError(dumpWhole(ctx, rack, origin, r.Name, w)) }()
+	var said bytes.Buffer
+	code, err := rack.Exec(ctx, app, client.Exec{Process: r.Process, Command: []string{"sh", "-c",
+		tools.Ready + "\n" + tools.Replace}}, client.Streams{In: dump, Err: &said})
+	if err == nil && code != 0 {
+		err = api.Errorf(api.CodeInternal, "the database refused the data with code %d: %s", code,
+			bytes.TrimSpace(said.Bytes()))
+	}
+	return err
+}

@@ -1,0 +1,220 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// deleteFlags has the flags for deleting an app.
+type deleteFlags struct{ wait, yes bool }
+
+func (s CLI) deleteAppCommand() *cobra.Command {
+	f := deleteFlags{}
+	c := s.NewCommand(shell.Command{
+		Use: "delete NAME", Names: shell.AppNames, Short: "Delete an app with its volumes, builds and releases",
+		Long: "Stop an app and delete everything that belongs to it. You cannot delete a locked app. If services\n" +
+			"have volumes, the command lists them and, on a terminal, asks for confirmation. You can restore the\n" +
+			"app for 24 hours: slipway apps undelete.",
+		Example: "  slipway apps delete hello\n  slipway apps delete hello --yes", Args: shell.Between(1, 1),
+		Run: func(ctx context.Context, args []string) error { return s.deleteApp(ctx, api.AppName(args[0]), f) },
+	})
+	c.Flags().BoolVarP(&f.wait, "wait", "w", true, "wait until the app is deleted")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+func (s CLI) undeleteAppCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "undelete [ID]", Short: "Restore an app that was deleted in the last 24 hours",
+		Long: "Restore a deleted app with its volumes, releases and environment, and deploy the release that was\n" +
+			"active. If several deleted apps had the same name, use the ID. Domains that another app has taken\n" +
+			"since then stay with that app. Without an argument, list the apps that you can restore, and until\n" +
+			"when.",
+		Example: "  slipway apps undelete\n  slipway apps undelete hello", Args: shell.Between(0, 1),
+		Run: func(ctx context.Context, args []string) error {
+			if len(args) == 0 {
+				return s.listDeleted(ctx)
+			}
+			return s.undeleteApp(ctx, args[0])
+		},
+	})
+}
+
+func (s CLI) appVolumesCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "volumes [NAME]", Names: shell.AppNames, Short: "List the volumes of an app and their size",
+		Example: "  slipway apps volumes hello",
+		Long:    "List the volumes of an app: their nodes, their size on disk, and when they were created.",
+		Args:    shell.Between(0, 1),
+		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
+			volumes, err := rack.Volumes(ctx, app)
+			if err != nil {
+				return err
+			}
+			return s.Print(volumes, func() error { return s.volumeTable(volumes) })
+		}),
+	})
+}
+
+func (s CLI) volumeTable(volumes []api.VolumeInfo) error {
+	var rows [][]string
+	for _, v := range volumes {
+		rows = append(rows, []string{string(v.Service), v.Name, v.Node, s.sizeOf(v), s.Ago(v.Created)})
+	}
+	return s.Table([]string{"SERVICE", "VOLUME", "NODE", "SIZE", "CREATED"}, rows)
+}
+
+// sizeOf returns the size of a volume, or why it is unknown.
+func (s CLI) sizeOf(v api.VolumeInfo) string {
+	if v.Problem != "" {
+		return shell.OneLine(v.Problem)
+	}
+	return v.Size.String()
+}
+
+// goneEvery is the polling interval while an app is being deleted.
+const goneEvery = 300 * time.Millisecond
+
+// deleteApp deletes an app after confirmation, and can wait until it is gone.
+func (s CLI) deleteApp(ctx context.Context, app api.AppName, f deleteFlags) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.confirmDeletion(ctx, rack, app, f.yes); err != nil {
+		return err
+	}
+	err = s.Step("Deleting "+string(app), func() (string, error) {
+		if err := rack.DeleteApp(ctx, app); err != nil || !f.wait {
+			return "", err
+		}
+		return "", awaitGone(ctx, rack, app)
+	})
+	if err != nil {
+		return err
+	}
+	if f.wait {
+		s.printUndeleteHint(ctx, rack, app)
+		s.printRemains(ctx, rack, app)
+	}
+	return s.Print(map[string]any{"name": app, "deleted": true}, shell.Nothing)
+}
+
+// confirmDeletion prints which volumes are deleted with an app, and asks for confirmation on a terminal. Scripts are
+// not asked, because existing ones could not answer, and a deleted app can be restored.
+func (s CLI) confirmDeletion(ctx context.Context, rack *client.Client, app api.AppName, yes bool) error {
+	volumes, err := rack.Volumes(ctx, app)
+	if err != nil || len(volumes) == 0 {
+		return nil // the deletion reports errors; an older rack has no such call
+	}
+	for _, v := range volumes {
+		made := ""
+		if !v.Created.IsZero() {
+			made = ", created " + s.Ago(v.Created)
+		}
+		fmt.Fprintf(s.Err, "This also deletes volume %s of %s on %s: %s%s\n", shell.OneLine(v.Name), v.Service,
+			shell.OneLine(v.Node), s.sizeOf(v), made)
+	}
+	if yes || shell.Terminal(s.In) == nil {
+		return nil
+	}
+	return s.Confirm(ctx, fmt.Sprintf("Delete %s with its volumes?", app))
+}
+
+// awaitGone waits until an app no longer exists.
+func awaitGone(ctx context.Context, rack *client.Client, app api.AppName) error {
+	tick := time.NewTicker(goneEvery)
+	defer tick.Stop()
+	for {
+		_, err := rack.App(ctx, app)
+		if api.CodeOf(err) == api.CodeNotFound {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+// printUndeleteHint prints how to restore a deleted app, if that is possible.
+func (s CLI) printUndeleteHint(ctx context.Context, rack *client.Client, app api.AppName) {
+	deleted, err := rack.DeletedApps(ctx)
+	if err != nil {
+		return // the app is deleted anyway; an older rack keeps nothing
+	}
+	last := api.DeletedApp{}
+	for _, d := range deleted {
+		if d.Name == app && d.Deleted.After(last.Deleted) {
+			last = d
+		}
+	}
+	if last.ID != "" {
+		fmt.Fprintf(s.Err, "You can restore it for 24 hours: slipway apps undelete %s\n", last.ID)
+	}
+}
+
+// printRemains prints what a deleted app leaves at AWS, which deletes nothing by itself.
+func (s CLI) printRemains(ctx context.Context, rack *client.Client, app api.AppName) {
+	left, err := rack.Resources(ctx, app)
+	if err != nil || len(left) == 0 {
+		return // usually there is nothing, which is an error
+	}
+	fmt.Fprintf(s.Err, "AWS keeps what it holds for %s, and bills it. To see and delete it: slipway resources -a %[1]s\n", app)
+}
+
+func (s CLI) listDeleted(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	deleted, err := rack.DeletedApps(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(deleted, func() error {
+		var rows [][]string
+		for _, d := range deleted {
+			rows = append(rows, []string{d.ID, string(d.Name), s.Ago(d.Deleted), d.Until.Local().Format(time.DateTime)})
+		}
+		return s.Table([]string{"ID", "APP", "DELETED", "UNTIL"}, rows)
+	})
+}
+
+func (s CLI) undeleteApp(ctx context.Context, id string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var info api.AppInfo
+	err = s.Step("Restoring "+shell.OneLine(id), func() (string, error) {
+		info, err = rack.UndeleteApp(ctx, id)
+		return "", err
+	})
+	if err != nil {
+		return err
+	}
+	app := info.Name
+	domains, err := rack.Domains(ctx, app)
+	if err != nil {
+		return err
+	}
+	for _, d := range domains {
+		if d.App != app && d.App != "" {
+			fmt.Fprintf(s.Err, "WARNING: %s now belongs to app %s; to get it back: slipway domains move %s %s\n", d.Host, d.App,
+				d.Host, app)
+		}
+	}
+	return s.waitForApp(ctx, rack, app)
+}

@@ -1,0 +1,132 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api/managed"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) awsCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "aws", Short: "Let AWS hold databases, caches, buckets, queues and topics of apps", Run: s.showAWS,
+		Long: "Show the account at AWS, and everything that it holds for apps. With an account, a resource of the\n" +
+			"type rds-postgres, elasticache-redis, efs, s3 or sqs in the manifest of an app is created there,\n" +
+			"variables can have their values there, pools can get machines from an Auto Scaling group, and load\n" +
+			"balancers follow the nodes. Without one, apps get nothing from AWS.",
+		Example: "  slipway aws\n  slipway aws set --region eu-west-1 --access-key AK < secret",
+	})
+	c.AddCommand(s.setAWSCommand(), s.NewCommand(shell.Command{
+		Use: "remove", Short: "Leave AWS alone", Args: shell.Between(0, 0), Example: "  slipway aws remove",
+		Long: "Forget the account at AWS and its keys. This is refused while it holds something, or a pool gets its\n" +
+			"machines there.",
+		Run: s.removeAWS,
+	}), s.NewCommand(shell.Command{
+		Use: "policy", Short: "Print the rights that the keys need", Args: shell.Between(0, 0),
+		Example: "  slipway aws policy > policy.json",
+		Long: "Print a policy for AWS with the fewest rights that the keys of the rack need. They can change only\n" +
+			"what has a name that begins with " + managed.Prefix + ", or for file systems the tag of a rack.",
+		Run: func(context.Context, []string) error { return s.PrintJSON(managed.LeastPolicy()) },
+	}))
+	return c
+}
+
+func (s CLI) setAWSCommand() *cobra.Command {
+	at := managed.Account{}
+	c := s.NewCommand(shell.Command{
+		Use: "set", Short: "Choose the account that holds resources of apps", Args: shell.Between(0, 0),
+		Long: "Set the region and the keys. The secret key is read from AWS_SECRET_ACCESS_KEY or from standard\n" +
+			"input; on a terminal, you are asked for it. The rack encrypts it, and tries the keys at once. Without\n" +
+			"--access-key, servers look for keys as every program for AWS does: in their environment, in their\n" +
+			"files, and in the role of their machine.\n\n" +
+			"Databases and caches need a network that the nodes of the rack can reach: name two subnets or more,\n" +
+			"and the security groups that let the nodes in. Both stay when you set other keys of the same account\n" +
+			"and region. To remove them, write none.",
+		Example: "  slipway aws set --region eu-west-1 --access-key AK < secret\n" +
+			"  slipway aws set --region eu-west-1 --subnets subnet-0a1b2c3d,subnet-4e5f6a7b --security-groups sg-0a1b2c3d",
+		Run: func(ctx context.Context, _ []string) error { return s.setAWS(ctx, at) },
+	})
+	c.Flags().StringVar(&at.Region, "region", "", "region such as eu-west-1")
+	c.Flags().StringVar(&at.Endpoint, "endpoint", "", "URL of a service with the same API (default: AWS)")
+	c.Flags().StringSliceVar(&at.Subnets, "subnets", nil, "subnets for databases and caches, or none")
+	c.Flags().StringSliceVar(&at.SecurityGroups, "security-groups", nil, "their security groups, or none")
+	c.Flags().StringVar(&at.AccessKey, "access-key", "", "ID of the access key")
+	return c
+}
+
+func (s CLI) setAWS(ctx context.Context, at managed.Account) error {
+	if at.Region == "" {
+		return shell.Usage("name the region with --region, such as --region eu-west-1")
+	}
+	for _, list := range []*[]string{&at.Subnets, &at.SecurityGroups} {
+		if slices.Equal(*list, []string{"none"}) {
+			*list = []string{}
+		}
+	}
+	if err := at.Check(); err != nil {
+		return shell.Usage("%w", err)
+	}
+	secret := ""
+	if at.AccessKey != "" {
+		if secret = s.Env["AWS_SECRET_ACCESS_KEY"]; secret == "" {
+			var err error
+			if secret, err = s.ReadSecret(ctx, "Secret key: "); err != nil {
+				return err
+			}
+		}
+	}
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var now managed.Overview
+	if err := s.Step("Trying the keys in "+at.Region, func() (string, error) {
+		now, err = rack.SetAWS(ctx, at, secret)
+		return "", err
+	}); err != nil {
+		return err
+	}
+	return s.Print(now, shell.Nothing)
+}
+
+func (s CLI) removeAWS(ctx context.Context, _ []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.Step("Removing the account", func() (string, error) { return "", rack.RemoveAWS(ctx) }); err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"removed": true}, shell.Nothing)
+}
+
+func (s CLI) showAWS(ctx context.Context, _ []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	at, err := rack.AWS(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(at, func() error {
+		if err := s.PrintFields("Region", at.Region, "Account", at.Number, "Endpoint", at.Endpoint, "Access key",
+			at.AccessKey, "Subnets", fmt.Sprint(len(at.Subnets)), "Security groups", fmt.Sprint(len(at.SecurityGroups)),
+			"Changed", s.Ago(at.Changed)); err != nil {
+			return err
+		}
+		var rows [][]string
+		for _, r := range at.Resources {
+			rows = append(rows, []string{string(r.App), string(r.Name), r.Type, r.ID, string(r.Phase),
+				shell.OneLine(r.Problem)})
+		}
+		if len(rows) == 0 {
+			return nil
+		}
+		return s.Table([]string{"APP", "RESOURCE", "TYPE", "NAME AT AWS", "STATUS", "PROBLEM"}, rows)
+	})
+}

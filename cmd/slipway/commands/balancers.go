@@ -1,0 +1,49 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) balancersCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "balancers", Short: "List the TCP and UDP ports that lead to services",
+		Long: "List the TCP and UDP ports of the rack that lead to services: balancers: in the manifest, or nlb:.\n" +
+			"Every node listens on them. READY is the number of copies that get connections. CONNECTIONS are\n" +
+			"open on all nodes, for UDP sessions. With -a, list only those of one app.",
+		Example: "  slipway balancers\n  slipway balancers -a shop --json",
+		Run:     func(ctx context.Context, _ []string) error { return s.listBalancers(ctx) },
+	})
+}
+
+func (s CLI) listBalancers(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	list, err := rack.Balancers(ctx, api.AppName(s.AppFlag))
+	if err != nil {
+		return err
+	}
+	return s.Print(list, func() error {
+		var rows [][]string
+		for _, b := range list {
+			note := ""
+			for node, problem := range b.Problems {
+				note = fmt.Sprintf("closed on %d nodes, such as %s: %s", len(b.Problems), node, problem)
+				break
+			}
+			rows = append(rows, []string{
+				strconv.Itoa(b.Port), string(b.Protocol), string(b.App), string(b.Service), strconv.Itoa(b.Target),
+				strconv.Itoa(b.Ready), strconv.Itoa(b.Connections), note,
+			})
+		}
+		return s.Table([]string{"PORT", "PROTOCOL", "APP", "SERVICE", "TARGET", "READY", "CONNECTIONS", "NOTE"}, rows)
+	})
+}

@@ -1,0 +1,195 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/cmd/slipway/source"
+)
+
+// BuildFlags are the flags that build and deploy share.
+type BuildFlags struct {
+	manifest, description string
+	args                  []string
+	noCache, development  bool
+	id                    bool
+	promote               bool // not a flag: set by deploy, not by build
+	create                bool // not a flag: create the app if it does not exist
+	// commit is the commit of the source; if it is "", git is asked. Not a flag.
+	commit string
+	// Edit changes the text of the manifest; nil leaves it as it is. This is not a flag either.
+	Edit func(text string) (string, error)
+}
+
+// ForDevelopment is the description of builds for a developer.
+const ForDevelopment = "slipway start"
+
+// Development returns the flags of a build for a developer, who works on the files while it runs. args are NAME=VALUE.
+func Development(manifest string, args []string, noCache bool) *BuildFlags {
+	return &BuildFlags{manifest: manifest, description: ForDevelopment, args: args, noCache: noCache, development: true,
+		promote: true}
+}
+
+// add defines the flags for a command.
+func (f *BuildFlags) add(flags *pflag.FlagSet) {
+	flags.StringVarP(&f.manifest, "manifest", "m", "", "the manifest (default: slipway.yml, or convox.yml)")
+	flags.StringVarP(&f.description, "description", "d", "",
+		"description of the build (default: the commit, if nothing is uncommitted)")
+	flags.StringArrayVar(&f.args, "build-args", nil, "a build argument, NAME=VALUE; may be repeated")
+	flags.BoolVar(&f.noCache, "no-cache", false, "do not use cached build steps")
+	flags.BoolVar(&f.development, "development", false, "build the stage named development")
+	flags.BoolVar(&f.id, "id", false, "print only the ID of the release to standard output")
+}
+
+// options returns the options for the builder.
+func (f *BuildFlags) options() (api.BuildOptions, error) {
+	o := api.BuildOptions{NoCache: f.noCache, Development: f.development}
+	for _, arg := range f.args {
+		name, value, ok := strings.Cut(arg, "=")
+		if !ok || name == "" {
+			return o, shell.Usage("--build-args takes NAME=VALUE, got %q", arg)
+		}
+		if o.Args == nil {
+			o.Args = map[string]string{}
+		}
+		o.Args[name] = value
+	}
+	return o, nil
+}
+
+func (s CLI) buildCommand() *cobra.Command {
+	f := &BuildFlags{}
+	c := s.NewCommand(shell.Command{
+		Use: "build [DIR]", Names: shell.DirectoryNames, Short: "Build a release without deploying it",
+		Long: "Upload the source to the rack, build its images, and create a release from them. Files listed in\n" +
+			".dockerignore are not uploaded, nor is .git, unless you set the build argument\n" +
+			"BUILDKIT_CONTEXT_KEEP_GIT_DIR=1. A source that the rack already has is not uploaded again.",
+		Example: "  slipway build\n  slipway build services/api -a api --build-args VERSION=2", Args: shell.Between(0, 1),
+		Run: func(ctx context.Context, args []string) error {
+			dir := shell.Directory(args)
+			rack, app, err := s.OpenIn(ctx, dir)
+			if err != nil {
+				return err
+			}
+			s.Quiet = f.id
+			b, err := s.Build(ctx, rack, app, dir, f)
+			if err != nil {
+				return err
+			}
+			if f.id {
+				return s.Println(string(b.Release))
+			}
+			return s.Print(b, shell.Nothing)
+		},
+	})
+	f.add(c.Flags())
+	return c
+}
+
+// Build uploads a directory, builds it and returns the finished build with its release.
+func (s CLI) Build(
+	ctx context.Context, rack *client.Client, app api.AppName, dir string, f *BuildFlags,
+) (api.BuildInfo, error) {
+	var b api.BuildInfo
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return b, shell.Usage("%s is not a directory; to name an app, use -a", dir)
+	}
+	options, err := f.options()
+	if err != nil {
+		return b, err
+	}
+	options.Promote = f.promote
+	m, err := source.ReadManifest(dir, f.manifest)
+	if err != nil {
+		return b, err
+	}
+	if f.Edit != nil {
+		if m.Text, err = f.Edit(m.Text); err != nil {
+			return b, err
+		}
+	}
+	if err := m.Check(); err != nil {
+		return b, err
+	}
+	if f.create {
+		if err := s.EnsureApp(ctx, rack, app); err != nil {
+			return b, err
+		}
+	}
+	digest, err := source.Send(ctx, s.Shell, rack, app, dir, m, f.args)
+	if err != nil {
+		return b, err
+	}
+	sha, description := f.commit, ""
+	if sha == "" {
+		sha, description = source.Describe(ctx, s.Shell, dir)
+	}
+	if f.description != "" {
+		description = f.description
+	}
+	err = s.Step("Starting build", func() (string, error) {
+		b, err = rack.CreateBuild(ctx, app, client.Build{
+			Source: digest, Manifest: m.Text, ManifestFile: m.Name, Description: description, GitSHA: sha, Options: options,
+		})
+		return "", err
+	})
+	if err != nil {
+		return b, err
+	}
+	return s.followBuild(ctx, rack, app, b)
+}
+
+// followBuild prints the log of a build until it has ended. After a reconnect, it does not print the same lines again.
+func (s CLI) followBuild(
+	ctx context.Context, rack *client.Client, app api.AppName, b api.BuildInfo,
+) (api.BuildInfo, error) {
+	id, printed := b.ID, 0
+	err := s.Retry(ctx, true, func(heard func()) error {
+		seen := 0
+		err := rack.WatchBuild(ctx, app, id, true, func(lines []api.LogLine) error {
+			heard()
+			for _, l := range lines {
+				if l.Stream != "system" {
+					seen++
+				}
+				if seen > printed || l.Stream == "system" {
+					s.Say("%s", shell.Clean(l.Text))
+				}
+			}
+			printed = max(printed, seen)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		ended, err := rack.Build(ctx, app, string(id))
+		if err == nil {
+			b = ended
+		}
+		return err
+	})
+	switch {
+	case ctx.Err() != nil && b.Promote:
+		s.printFollowHint("deployment", "deploy --attach", app)
+		return b, ctx.Err()
+	case ctx.Err() != nil:
+		s.printFollowHint("build", "builds logs "+string(id), app)
+		return b, ctx.Err()
+	case err != nil:
+		return b, err
+	}
+	if b.Status != api.BuildComplete {
+		return b, fmt.Errorf("build %s %s: %s", b.ID, b.Status, b.Failure)
+	}
+	s.Say("Build:   %s", b.ID)
+	s.Say("Release: %s", b.Release)
+	return b, nil
+}

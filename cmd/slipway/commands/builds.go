@@ -1,0 +1,121 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) buildsCommand() *cobra.Command {
+	limit := 0
+	list := func(ctx context.Context, _ []string) error { return s.listBuilds(ctx, limit) }
+	c := s.NewCommand(shell.Command{
+		Use: "builds", Short: "List the builds of an app", Example: "  slipway builds\n  slipway builds logs BABCDEFGHIJ",
+		Long: "List the builds of an app, newest first.", Run: list,
+	})
+	c.PersistentFlags().IntVarP(&limit, "limit", "l", 20, "how many to list; 0 lists all")
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List builds", Long: "List the builds of an app, newest first.",
+			Example: "  slipway builds list", Run: list}),
+		s.NewCommand(shell.Command{
+			Use: "info [BUILD]", Names: shell.BuildNames, Short: "Describe a build",
+			Long:    "Describe a build (default: the newest).",
+			Example: "  slipway builds info BABCDEFGHIJ", Args: shell.Between(0, 1),
+			Run: func(ctx context.Context, args []string) error { return s.buildInfo(ctx, shell.First(args)) },
+		}),
+		s.NewCommand(shell.Command{
+			Use: "logs [BUILD]", Names: shell.BuildNames, Short: "Print the log of a build", Example: "  slipway builds logs",
+			Long: "Print the log of a build, and follow it while the build runs (default: the newest build).",
+			Args: shell.Between(0, 1),
+			Run:  func(ctx context.Context, args []string) error { return s.buildLogs(ctx, shell.First(args)) },
+		}),
+		s.exportBuildCommand(), s.importBuildCommand(),
+	)
+	return c
+}
+
+func (s CLI) listBuilds(ctx context.Context, limit int) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	builds, err := rack.Builds(ctx, app)
+	if err != nil {
+		return err
+	}
+	builds = shell.Newest(builds, limit)
+	return s.Print(builds, func() error {
+		var rows [][]string
+		for _, b := range builds {
+			rows = append(rows, []string{
+				string(b.ID), buildStatus(b), string(b.Release), s.Ago(b.Started), shell.Elapsed(b.Started, b.Ended), b.Description,
+			})
+		}
+		if err := s.Table([]string{"ID", "STATUS", "RELEASE", "STARTED", "ELAPSED", "DESCRIPTION"}, rows); err != nil {
+			return err
+		}
+		for _, b := range builds {
+			if b.Waiting == "" {
+				continue
+			}
+			if err := s.Println(shell.Clean(fmt.Sprintf("%s waits for a node: %s", b.ID, b.Waiting))); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// buildStatus describes the status of a build in a few words.
+func buildStatus(b api.BuildInfo) string {
+	if b.Waiting != "" {
+		return "waiting"
+	}
+	return string(b.Status)
+}
+
+func (s CLI) buildInfo(ctx context.Context, id string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	b, err := rack.Build(ctx, app, id)
+	if err != nil {
+		return err
+	}
+	return s.Print(b, func() error {
+		return s.PrintFields("Id", string(b.ID), "Status", buildStatus(b), "Waiting", b.Waiting, "Release", string(b.Release),
+			"Description", b.Description,
+			"Author", b.Author, "Commit", b.GitSHA, "Started", s.Ago(b.Started), "Elapsed", shell.Elapsed(b.Started, b.Ended),
+			"Process", string(b.Process), "Failure", b.Failure)
+	})
+}
+
+func (s CLI) buildLogs(ctx context.Context, id string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	b, err := rack.Build(ctx, app, id)
+	if err != nil {
+		return err
+	}
+	return rack.WatchBuild(ctx, app, b.ID, !b.Status.Ended(), func(lines []api.LogLine) error {
+		for _, l := range lines {
+			if s.JSON {
+				if err := s.PrintJSONLine(l); err != nil {
+					return err
+				}
+				continue
+			}
+			if err := s.Println(shell.Clean(l.Text)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,259 @@
+package commands
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/hostname"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) certificatesCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listCertificates(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "certs", Short: "Manage the certificates for the domains of apps", Run: list,
+		Long: "List the certificates for the domains of apps, and the domains that have none, with what is in the\n" +
+			"way. The rack requests and renews a certificate for each domain in the manifest of an active release,\n" +
+			"if it has an authority: see `slipway certs authority set`. Keys are never shown.",
+		Example: "  slipway certs\n  slipway certs authority set --email ops@example.com\n" +
+			"  slipway certs import www.example.com.pem",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "list", Short: "List certificates", Run: list, Example: "  slipway certs list",
+			Long: "List the certificates for the domains of apps, and the domains that have none.",
+		}),
+		s.importCertificateCommand(),
+		s.NewCommand(shell.Command{
+			Use: "remove ID", Aliases: []string{"delete"}, Short: "Remove a certificate", Args: shell.Between(1, 1),
+			Names: shell.CertificateNames, Example: "  slipway certs remove imported:www.example.com",
+			Long: "Remove a certificate. The routers stop using it at once. If the rack requested it and an active\n" +
+				"release still has the domain, the rack requests another one.",
+			Run: func(ctx context.Context, args []string) error { return s.removeCertificate(ctx, args[0]) },
+		}),
+		s.NewCommand(shell.Command{
+			Use: "renew ID...", Short: "Request certificates now", Args: shell.Between(1, -1),
+			Names: shell.CertificateNames, Example: "  slipway certs renew www.example.com",
+			Long: "Make the rack request certificates now, without waiting for the next attempt. The old ones stay in\n" +
+				"use until the new ones are there. Authorities limit how often they sign a certificate for a domain:\n" +
+				"Let's Encrypt does so 5 times a week.",
+			Run: s.renewCertificates,
+		}),
+		s.NewCommand(shell.Command{
+			Use: "use ID SERVICE", Short: "Choose the certificate of a service", Args: shell.Between(2, 2),
+			Names: shell.CertificateNames, SecondNames: shell.ServiceNames,
+			Example: "  slipway certs use imported:www.example.com web",
+			Long: "Make the routers prefer a certificate for the domains of a service, whatever its manifest says. It stays\n" +
+				"through deployments. With `auto` instead of an ID, the manifest counts again.",
+			Run: s.useCertificate,
+		}),
+		s.issuerCommand(),
+		s.dnsCommand(),
+	)
+	return c
+}
+
+func (s CLI) listCertificates(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	certificates, err := rack.Certificates(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(certificates, func() error {
+		var rows [][]string
+		for _, c := range certificates {
+			expires := ""
+			if !c.Until.IsZero() {
+				expires = c.Until.UTC().Format(time.DateOnly)
+			}
+			rows = append(rows,
+				[]string{hostname.Show(c.ID), hostsText(c.Hosts), c.Issuer, expires, certificateStatus(&c, s.Now())})
+		}
+		return s.Table([]string{"ID", "HOSTS", "ISSUER", "EXPIRES", "STATUS"}, rows)
+	})
+}
+
+// hostsText lists the first names of a certificate, which may have a hundred.
+func hostsText(hosts []string) string {
+	const most = 3
+	var shown []string
+	for _, host := range hosts[:min(most, len(hosts))] {
+		shown = append(shown, hostname.Show(host))
+	}
+	if len(hosts) <= most {
+		return strings.Join(shown, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(shown, ", "), len(hosts)-most)
+}
+
+// certificateID returns the ID of a certificate as the rack stores it. The list shows host names in Unicode.
+func certificateID(text string) string {
+	if host, problem := hostname.Parse(text); problem == nil {
+		return host
+	}
+	return text
+}
+
+// certificateStatus says whether a certificate is valid, what is in the way if not, and when something changes.
+func certificateStatus(c *api.Certificate, now time.Time) string {
+	valid := now.Before(c.Until)
+	problem := c.Problem
+	if now.Before(c.Next) {
+		problem += "; next attempt at " + c.Next.UTC().Format(shell.StampLayout)
+	}
+	switch {
+	case !c.Automatic && valid:
+		return "valid; import the next one before it expires"
+	case !c.Automatic && !c.Until.IsZero():
+		return "expired; import the new one"
+	case c.Problem != "" && valid:
+		return "valid, but not renewed: " + problem
+	case c.Problem != "" && !c.Until.IsZero():
+		return "expired, and not renewed: " + problem
+	case c.Problem != "":
+		return problem
+	case !valid && !c.Until.IsZero():
+		return "expired; the rack requests it now"
+	case !valid || !now.Before(c.Renew):
+		return "the rack requests it now"
+	}
+	return "valid, renews on " + c.Renew.UTC().Format(time.DateOnly)
+}
+
+func (s CLI) importCertificateCommand() *cobra.Command {
+	var chain string
+	var id bool
+	c := s.NewCommand(shell.Command{
+		Use: "import FILE [KEYFILE]", Short: "Import a certificate", Args: shell.Between(1, 2),
+		Long: "Import a certificate that somebody else has issued, with its key and the certificates of its\n" +
+			"authorities (the chain). They may be in one file or in several, in any order, in PEM or PKCS#12. The\n" +
+			"password of an encrypted key is read from standard input; on a terminal, you are asked for it.\n\n" +
+			"The certificate replaces the imported one with the same host names. The rack does not renew it.",
+		Example: "  slipway certs import fullchain.pem privkey.pem\n  slipway certs import www.example.com.pfx < password",
+		Run: func(ctx context.Context, args []string) error {
+			s.Quiet = id
+			if chain != "" {
+				args = append(args, chain)
+			}
+			return s.importCertificate(ctx, args)
+		},
+	})
+	c.Flags().StringVar(&chain, "chain", "", "file with the certificates of the authorities")
+	c.Flags().BoolVar(&id, "id", false, "print only the ID of the certificate")
+	c.ValidArgsFunction = nil // files
+	return c
+}
+
+func (s CLI) importCertificate(ctx context.Context, files []string) error {
+	var all [][]byte
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return shell.Usage("read the certificate: %w", err)
+		}
+		if !bytes.Contains(text, []byte("-----BEGIN ")) && len(files) > 1 {
+			return shell.Usage("%s is not in PEM; a PKCS#12 file has everything, so name only that", file)
+		}
+		all = append(all, text)
+	}
+	bundle := bytes.Join(all, []byte("\n"))
+	password, err := s.readKeyPassword(ctx, bundle)
+	if err != nil {
+		return err
+	}
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var r api.Certificate
+	err = s.Step("Importing "+shell.OneLine(files[0]), func() (string, error) {
+		r, err = rack.ImportCertificate(ctx, bundle, password)
+		return r.ID, err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(r, func() error {
+		if s.Quiet {
+			return s.Println(r.ID)
+		}
+		return nil
+	})
+}
+
+// readKeyPassword reads the password of a key if it is encrypted. PKCS#12 files always are, but their password may be
+// empty.
+func (s CLI) readKeyPassword(ctx context.Context, bundle []byte) (string, error) {
+	const prompt, most = "Password of the key: ", 16 << 10
+	switch {
+	case bytes.Contains(bundle, []byte("ENCRYPTED")):
+		return s.ReadSecret(ctx, prompt)
+	case bytes.Contains(bundle, []byte("-----BEGIN ")):
+		return "", nil
+	case shell.Terminal(s.In) != nil:
+		return s.ReadSecret(ctx, prompt)
+	}
+	password, err := s.ReadInput(ctx, most)
+	return strings.TrimSpace(password), err
+}
+
+func (s CLI) removeCertificate(ctx context.Context, id string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	err = s.Step("Removing certificate "+shell.OneLine(id), func() (string, error) {
+		return "", rack.RemoveCertificate(ctx, certificateID(id))
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"id": id, "removed": true}, shell.Nothing)
+}
+
+func (s CLI) useCertificate(ctx context.Context, args []string) error {
+	id, service := certificateID(args[0]), args[1]
+	if id == "auto" {
+		id = ""
+	}
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	err = s.Step("Choosing the certificate of "+shell.OneLine(service), func() (string, error) {
+		return "", rack.UseCertificate(ctx, app, api.ServiceName(service), id)
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"service": service, "certificate": id}, shell.Nothing)
+}
+
+func (s CLI) renewCertificates(ctx context.Context, ids []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		err := s.Step("Requesting certificate "+shell.OneLine(id), func() (string, error) {
+			return "see: slipway certs", rack.RenewCertificate(ctx, certificateID(id))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return s.Print(map[string]any{"ids": ids, "requested": true}, shell.Nothing)
+}
+
+// certificateText says whether a certificate is valid, what is in the way if not, and when something changes.
+func certificateText(c *api.Certificate, now time.Time) string { return certificateStatus(c, now) }

@@ -1,0 +1,129 @@
+package commands
+
+import (
+	"context"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) issuerCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "authority", Short: "Choose the authority that signs the certificates", Run: s.showIssuer,
+		Long: "Show the authority that the rack requests certificates from, for the domains of apps. It can be any\n" +
+			"that speaks ACME, such as Let's Encrypt.",
+		Example: "  slipway certs authority\n  slipway certs authority set --email ops@example.com",
+	})
+	c.AddCommand(s.setIssuerCommand(), s.NewCommand(shell.Command{
+		Use: "remove", Short: "Stop requesting certificates", Example: "  slipway certs authority remove",
+		Long: "Stop requesting certificates. Those that the rack has stay in use until they expire.",
+		Run: func(ctx context.Context, _ []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			err = s.Step("Removing the authority", func() (string, error) { return "", rack.RemoveCertificateAuthority(ctx) })
+			if err != nil {
+				return err
+			}
+			return s.Print(map[string]any{"removed": true}, shell.Nothing)
+		},
+	}))
+	return c
+}
+
+func (s CLI) showIssuer(ctx context.Context, _ []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	a, err := rack.CertificateAuthority(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(a, func() error {
+		return s.PrintFields("Directory", a.Directory, "Email", a.Email, "Key ID", a.KeyID,
+			"Changed", s.Ago(a.Changed), "Roots", a.Roots)
+	})
+}
+
+func (s CLI) setIssuerCommand() *cobra.Command {
+	var given api.CertificateAuthority
+	var roots string
+	c := s.NewCommand(shell.Command{
+		Use: "set", Short: "Request certificates from an authority",
+		Long: "Request a certificate from an authority for each domain of an app, and renew it in time. Without\n" +
+			"--directory, the authority is Let's Encrypt. You accept the terms of service of the authority. It sends\n" +
+			"messages about your account to the e-mail address. Options that you leave out keep their values as long\n" +
+			"as the directory stays the same.\n\n" +
+			"Some authorities accept only customers. They show you a key ID and a key. The key is read from standard\n" +
+			"input; on a terminal, you are asked for it.",
+		Example: "  slipway certs authority set --email ops@example.com\n" +
+			"  slipway certs authority set --directory staging\n" +
+			"  slipway certs authority set --directory https://acme.example.com/directory --key-id K1 < key",
+	})
+	flags := c.Flags()
+	flags.StringVar(&given.Directory, "directory", "", "URL of the ACME directory; Let's Encrypt: production, staging")
+	flags.StringVar(&given.Email, "email", "", "address for messages of the authority")
+	flags.StringVar(&roots, "roots", "", "file with the root certificates for the connection to the directory")
+	flags.StringVar(&given.KeyID, "key-id", "", "ID of your key, if the authority requires one")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if roots != "" {
+			text, err := os.ReadFile(roots)
+			if err != nil {
+				return shell.Usage("read the roots: %w", err)
+			}
+			given.Roots = string(text)
+		}
+		key := ""
+		if given.KeyID != "" {
+			var err error
+			if key, err = s.ReadSecret(c.Context(), "Key: "); err != nil {
+				return err
+			}
+		}
+		return s.setIssuer(c.Context(), given, key, flags.Changed)
+	}
+	return c
+}
+
+// setIssuer changes the values that changed reports. The others stay, except those of another directory.
+func (s CLI) setIssuer(
+	ctx context.Context, given api.CertificateAuthority, key string, changed func(flag string) bool,
+) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	old, err := rack.CertificateAuthority(ctx)
+	if err != nil && api.CodeOf(err) != api.CodeNotFound {
+		return err
+	}
+	next := old
+	if changed("directory") && given.Directory != old.Directory {
+		next = api.CertificateAuthority{Directory: given.Directory, Email: old.Email}
+	}
+	if changed("email") {
+		next.Email = given.Email
+	}
+	if changed("roots") {
+		next.Roots = given.Roots
+	}
+	if changed("key-id") {
+		next.KeyID = given.KeyID
+	}
+	err = s.Step("Setting the authority", func() (string, error) {
+		next, err = rack.SetCertificateAuthority(ctx, next, key)
+		return next.Directory, err
+	})
+	if err != nil {
+		return err
+	}
+	if old.Directory != "" && old.Directory != next.Directory {
+		s.Say("The rack replaces the certificates of the old authority; see: slipway certs")
+	}
+	return s.Print(next, shell.Nothing)
+}

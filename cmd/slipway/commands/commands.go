@@ -1,0 +1,31 @@
+// Package commands has the commands of the CLI. `slipway X` is in X.go, and a large subcommand Y of it in X_Y.go. Only
+// `slipway start` is elsewhere, in package develop. Package shell has what all commands share: flags, output, and the
+// connection to the rack.
+package commands
+
+import (
+	"github.com/spf13/cobra"
+
+	"slipway/cmd/slipway/shell"
+)
+
+// CLI has the commands, and the steps that several of them take.
+type CLI struct{ *shell.Shell }
+
+// New returns the commands that run in a shell.
+func New(s *shell.Shell) CLI { return CLI{s} }
+
+// All returns the commands below the root.
+func (s CLI) All() []*cobra.Command {
+	return []*cobra.Command{
+		s.appsCommand(), s.awsCommand(), s.balancersCommand(), s.buildCommand(), s.buildsCommand(), s.capacityCommand(),
+		s.certificatesCommand(), s.consoleCommand(), s.contextCommand(), s.cpCommand(), s.deployCommand(),
+		s.domainsCommand(), s.drainsCommand(), s.envCommand(), s.eventsCommand(), s.execCommand(), s.explainCommand(),
+		s.gitCommand(), s.imagesCommand(), s.importCommand(), s.initCommand(), s.loginCommand(), s.logsCommand(),
+		s.metricsCommand(), s.nodesCommand(), s.poolsCommand(), s.promoteCommand(), s.proxyCommand(), s.psCommand(),
+		s.rackCommand(), s.recommendCommand(), s.registriesCommand(), s.releasesCommand(), s.resourcesCommand(),
+		s.restartCommand(), s.runCommand(), s.scaleCommand(), s.servicesCommand(), s.statusCommand(), s.switchCommand(),
+		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
+		s.volumesCommand(), s.whatIfCommand(), s.whyCommand(), s.whyNotCommand(),
+	}
+}

@@ -1,0 +1,114 @@
+package commands
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) deployCommand() *cobra.Command {
+	f := &BuildFlags{}
+	wait, attach := true, false
+	c := s.NewCommand(shell.Command{
+		Use: "deploy [DIR]", Names: shell.DirectoryNames, Short: "Build a directory and deploy it",
+		Long: "Upload the source, build it, and switch the app to the new release without dropping a request. The\n" +
+			"command ends when every new copy is ready and the old release has stopped. If the new release does\n" +
+			"not become healthy, the rack rolls back to the old one and the command exits with 10.\n" +
+			"After the upload, the deployment runs on the rack, and continues if you interrupt this command. To\n" +
+			"follow it again, from any machine, use --attach.",
+		Example: "  slipway deploy\n  slipway deploy -d \"fix the login\"\n  slipway deploy --attach",
+		Args:    shell.Between(0, 1),
+		Run: func(ctx context.Context, args []string) error {
+			dir := shell.Directory(args)
+			rack, app, err := s.OpenIn(ctx, dir)
+			if err != nil {
+				return err
+			}
+			s.Quiet = f.id
+			if attach {
+				return s.attachDeployment(ctx, rack, app, PromoteFlags{Wait: wait, id: f.id})
+			}
+			f.promote, f.create = true, true
+			b, err := s.Build(ctx, rack, app, dir, f)
+			if err != nil {
+				return err
+			}
+			return s.AfterBuild(ctx, rack, app, b, PromoteFlags{Wait: wait, id: f.id})
+		},
+	})
+	f.add(c.Flags())
+	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the deployment has ended")
+	c.Flags().BoolVar(&attach, "attach", false, "follow the newest deployment of the app instead of starting one")
+	return c
+}
+
+// AfterBuild follows the deployment that the rack started after the build.
+func (s CLI) AfterBuild(
+	ctx context.Context, rack *client.Client, app api.AppName, b api.BuildInfo, p PromoteFlags,
+) error {
+	var d api.Deployment
+	err := s.Step("Promoting "+string(b.Release), func() (string, error) {
+		if b.Deployment == "" {
+			return "", api.Errorf(api.CodeConflict, "build %s was not promoted: app %q is being deleted", b.ID, app)
+		}
+		var err error
+		d, err = rack.Deployment(ctx, app, string(b.Deployment))
+		return string(d.ID), err
+	})
+	if err != nil {
+		return err
+	}
+	p.notesPrinted = true
+	return s.afterPromotion(ctx, rack, app, d, p)
+}
+
+// attachDeployment follows the newest deployment of an app. If a build that will be deployed is in progress, it
+// follows that first.
+func (s CLI) attachDeployment(ctx context.Context, rack *client.Client, app api.AppName, p PromoteFlags) error {
+	builds, err := rack.Builds(ctx, app)
+	if err != nil {
+		return err
+	}
+	for _, b := range builds {
+		if b.Status.Ended() || !b.Promote {
+			continue
+		}
+		b, err := s.followBuild(ctx, rack, app, b)
+		if err != nil {
+			return err
+		}
+		return s.AfterBuild(ctx, rack, app, b, p)
+	}
+	return s.WatchDeployment(ctx, rack, app, "", p.id)
+}
+
+// extendsAppName reports whether the name starts with the name of an existing app, as in shop-staging. Such a name is
+// not a typo.
+func (s CLI) extendsAppName(ctx context.Context, rack *client.Client, app api.AppName) bool {
+	apps, err := rack.Apps(ctx)
+	return err == nil && slices.ContainsFunc(apps, func(a api.AppInfo) bool {
+		return strings.HasPrefix(string(app), string(a.Name))
+	})
+}
+
+// EnsureApp creates an app if it does not exist, unless its name was given with -a and looks like a typo of an
+// existing one.
+func (s CLI) EnsureApp(ctx context.Context, rack *client.Client, app api.AppName) error {
+	_, err := rack.App(ctx, app)
+	if api.CodeOf(err) != api.CodeNotFound {
+		return err
+	}
+	if s.AppFlag != "" && strings.Contains(err.Error(), "did you mean") && !s.extendsAppName(ctx, rack, app) {
+		return api.Errorf(api.CodeNotFound, "%w; if it is a new app, run: slipway apps create %s", err, app)
+	}
+	return s.Step("Creating "+string(app), func() (string, error) {
+		_, err := rack.CreateApp(ctx, app)
+		return "", err
+	})
+}

@@ -1,0 +1,143 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/hostname"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) domainsCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listDomains(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "domains", Short: "List the host names of apps, and move them between apps", Run: list,
+		Long: "List the host names of apps: those in their manifests (domain:), and the one that each service has\n" +
+			"below the rack's domain. A host name belongs to the first app that deploys it, until that app drops\n" +
+			"it or is deleted. With -a, list only those of one app.\n\n" +
+			"The list says where each name leads and which certificate it has. If a name leads elsewhere, the DNS\n" +
+			"record to set follows. Admins also see the names that lead to the rack and belong to no app.",
+		Example: "  slipway domains\n  slipway domains -a shop\n  slipway domains move www.example.com new-shop",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "list", Short: "List host names", Long: "List the host names, the apps they belong to, and since when.",
+			Example: "  slipway domains list", Run: list,
+		}),
+		s.NewCommand(shell.Command{
+			Use: "move HOST APP", Short: "Move a host name to another app", Args: shell.Between(2, 2),
+			Long: "Move a host name to another app without downtime. The name stays with its app until the other app\n" +
+				"has an active release with this name under domain:. This happens at once, or with the next\n" +
+				"deployment. To cancel a move that has not happened yet, move the name back to the app that has it.",
+			Example: "  slipway domains move www.example.com new-shop",
+			Run: func(ctx context.Context, args []string) error {
+				return s.moveDomain(ctx, args[0], api.AppName(args[1]))
+			},
+		}),
+	)
+	return c
+}
+
+func (s CLI) listDomains(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	domains, err := rack.CheckDomains(ctx, api.AppName(s.AppFlag))
+	if err != nil {
+		return err
+	}
+	return s.Print(domains, func() error {
+		head := []string{"HOST", "APP", "SERVICE", "SINCE", "NOTE"}
+		looked := slices.ContainsFunc(domains, func(d api.Domain) bool { return d.DNS != nil })
+		if looked {
+			head = append(head, "LEADS TO", "CERTIFICATE")
+		}
+		var rows, records [][]string
+		for _, d := range domains {
+			row := []string{hostname.Show(d.Host), string(d.App), string(d.Service), s.Ago(d.Since), remark(d)}
+			if looked {
+				row = append(row, leadsTo(d.DNS), s.certificateOf(d))
+			}
+			rows = append(rows, row)
+			if d.DNS != nil {
+				for _, r := range d.DNS.Records {
+					records = append(records, []string{r.Name, r.Type, r.Value})
+				}
+			}
+		}
+		if err := s.Table(head, rows); err != nil || len(records) == 0 {
+			return err
+		}
+		slices.SortFunc(records, slices.Compare)
+		if err := s.Println("\nSet these DNS records, and remove others for the same names:"); err != nil {
+			return err
+		}
+		return s.Table([]string{"NAME", "TYPE", "VALUE"}, slices.CompactFunc(records, slices.Equal))
+	})
+}
+
+// leadsTo says where a host name leads.
+func leadsTo(dns *api.DomainDNS) string {
+	switch {
+	case dns == nil:
+		return ""
+	case dns.Problem != "":
+		return dns.Problem
+	case dns.Here:
+		return "this rack"
+	case len(dns.Leads) == 0:
+		return "nowhere"
+	}
+	return strings.Join(dns.Leads, ", ")
+}
+
+// certificateOf returns the status of the certificate for a domain. Names below the domain of the rack have one of the
+// rack's own authority.
+func (s CLI) certificateOf(d api.Domain) string {
+	if d.Certificate == nil {
+		return "of the rack"
+	}
+	return certificateText(d.Certificate, s.Now())
+}
+
+// remark returns a note about a domain, or "".
+func remark(d api.Domain) string {
+	switch {
+	case d.To != "":
+		return fmt.Sprintf("moves to %s when that app deploys it", d.To)
+	case len(d.Others) > 0:
+		return fmt.Sprintf("also in the manifest of %s", d.Others[0])
+	case d.RedirectTo != "":
+		return "redirects to " + hostname.Show(d.RedirectTo)
+	case d.App == "":
+		return "belongs to no app; remove its DNS record"
+	}
+	return ""
+}
+
+func (s CLI) moveDomain(ctx context.Context, host string, app api.AppName) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var d api.Domain
+	err = s.Step(fmt.Sprintf("Moving %s to %s", shell.OneLine(host), shell.OneLine(string(app))), func() (string, error) {
+		d, err = rack.MoveDomain(ctx, host, app)
+		return "", err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(d, func() error {
+		if d.To == "" {
+			return s.Println(fmt.Sprintf("%s answers at %s", d.App, d.Host))
+		}
+		return s.Println(fmt.Sprintf("%s moves to %s when a release of %s with this name under domain: is active; next: slipway deploy -a %s", d.Host, d.To, d.To, d.To))
+	})
+}

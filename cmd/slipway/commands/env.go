@@ -1,0 +1,247 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/dotenv"
+	"slipway/cmd/slipway/shell"
+)
+
+// envFlags are the flags of all commands that change an environment.
+type envFlags struct {
+	promote, replace, wait, id bool
+	allowEmpty                 bool // with replace: may remove all variables
+	ifRelease                  string
+	release                    *string // flag of env and its subcommands
+}
+
+func (s CLI) envCommand() *cobra.Command {
+	release := ""
+	list := func(ctx context.Context, _ []string) error { return s.printEnv(ctx, release) }
+	c := s.NewCommand(shell.Command{
+		Use: "env", Short: "Show and change the environment of an app", Run: list,
+		Long: "Print the environment of the newest release. Every change creates a new release, which takes effect\n" +
+			"when you promote it.",
+		Example: "  slipway env\n  slipway env set KEY=value --promote\n  slipway env set < .env",
+	})
+	c.PersistentFlags().StringVar(&release, "release", "",
+		"use this release instead of the newest; a change starts from its build and environment")
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "list", Short: "Print all variables",
+			Long: "Print all variables in the format of a .env file: one NAME=VALUE per line, with quotes around values\n" +
+				"that have several lines or begin with a quote. `slipway env set` can read it.",
+			Example: "  slipway env list --release v3", Run: list,
+		}),
+		s.NewCommand(shell.Command{
+			Use: "get NAME", Short: "Print one variable", Long: "Print the value of one variable, and nothing else.",
+			Example: "  slipway env get DATABASE_URL", Args: shell.Between(1, 1),
+			Run: func(ctx context.Context, args []string) error { return s.getEnv(ctx, release, args[0]) },
+		}),
+		s.envSetCommand(&release), s.envUnsetCommand(&release), s.envEditCommand(&release),
+	)
+	return c
+}
+
+// add defines the flags for a command.
+func (f *envFlags) add(c *cobra.Command) {
+	c.Flags().BoolVarP(&f.promote, "promote", "p", false, "deploy the new release at once")
+	c.Flags().BoolVarP(&f.wait, "wait", "w", true, "wait until the deployment has ended")
+	c.Flags().BoolVar(&f.id, "id", false, "print only the ID of the release to standard output")
+	c.Flags().StringVar(&f.ifRelease, "if-release", "",
+		"change only if this release is still the newest (ID, vN, or none if there is none yet); otherwise exit with 3")
+}
+
+func (s CLI) envSetCommand(release *string) *cobra.Command {
+	f := envFlags{release: release}
+	c := s.NewCommand(shell.Command{
+		Use: "set [NAME=VALUE...]", Short: "Set variables", Args: shell.Between(0, -1),
+		Long: "Set variables. Without arguments, read them from standard input in the format of a .env file: one\n" +
+			"NAME=VALUE per line, with comments, and with quotes around values of several lines. $NAME is not\n" +
+			"replaced.\n" +
+			"With a value such as @ssm:/slipway/shop/password or @secret:slipway/shop/db#password, the value itself\n" +
+			"stays at AWS, in the account that `slipway aws` shows. Processes get it when they start.\n" +
+			"With --promote, the change is deployed with the build that runs now. A newer build that nobody has\n" +
+			"promoted gets the change too, but is not deployed. With --release, the change starts from the build\n" +
+			"and environment of that release.\n" +
+			"If two people change the environment at once, both changes are kept. With --if-release, your change\n" +
+			"is refused if there is a newer release.",
+		Example: "  slipway env set KEY=value OTHER=value --promote\n  slipway env set --replace < .env\n  slipway env set KEY=value --if-release v4",
+		Run: func(ctx context.Context, args []string) error {
+			set, err := s.variables(ctx, args, f.allowEmpty)
+			if err != nil {
+				return err
+			}
+			what := "Setting " + strings.Join(slices.Sorted(maps.Keys(set)), ", ")
+			if len(set) == 0 && f.replace {
+				if !f.allowEmpty {
+					return shell.Usage("you gave no variables, and --replace would remove all; nothing was changed; to remove all, add --allow-empty")
+				}
+				what = "Removing all variables"
+			}
+			return s.changeEnv(ctx, what, client.EnvChange{Set: set, Replace: f.replace}, f)
+		},
+	})
+	f.add(c)
+	c.Flags().StringVar(release, "parent-release", "", "the same as --release, under its Convox name")
+	c.Flags().Lookup("parent-release").Hidden = true
+	c.Flags().BoolVar(&f.replace, "replace", false, "remove all variables that you do not give")
+	c.Flags().BoolVar(&f.allowEmpty, "allow-empty", false, "with --replace: if you give no variables, remove all")
+	return c
+}
+
+func (s CLI) envUnsetCommand(release *string) *cobra.Command {
+	f := envFlags{release: release}
+	c := s.NewCommand(shell.Command{
+		Use: "unset NAME...", Short: "Remove variables", Long: "Remove variables.",
+		Example: "  slipway env unset KEY --promote", Args: shell.Between(1, -1),
+		Run: func(ctx context.Context, args []string) error {
+			return s.changeEnv(ctx, "Unsetting "+strings.Join(args, ", "), client.EnvChange{Unset: args}, f)
+		},
+	})
+	f.add(c)
+	return c
+}
+
+// envInputMax is the maximum size of standard input, in bytes. The limit of the rack is lower.
+const envInputMax = 1 << 20
+
+// variables reads NAME=VALUE from the arguments or, if there are none, from standard input. With mayBeNone, it does
+// not wait for input on a terminal.
+func (s CLI) variables(ctx context.Context, args []string, mayBeNone bool) (map[string]string, error) {
+	env := map[string]string{}
+	for i, arg := range args {
+		if !dotenv.Set(env, arg) {
+			return nil, shell.Usage("argument %d is not of the form NAME=VALUE", i+1)
+		}
+		if !utf8.ValidString(arg) {
+			return nil, shell.Usage("argument %d is not valid UTF-8", i+1)
+		}
+	}
+	if len(args) > 0 || mayBeNone && shell.Terminal(s.In) != nil {
+		return env, nil
+	}
+	if shell.Terminal(s.In) != nil {
+		return nil, shell.Usage("env set takes NAME=VALUE, or reads them from standard input")
+	}
+	text, err := s.ReadInput(ctx, envInputMax)
+	if err != nil {
+		return nil, err
+	}
+	env, notes, err := dotenv.Parse(text)
+	if err != nil {
+		return nil, shell.Usage("standard input: %w", err)
+	}
+	for _, note := range notes {
+		fmt.Fprintf(s.Err, "WARNING: %s\n", note)
+	}
+	return env, nil
+}
+
+// parent returns the release that a change is based on. A release that is promoted at once is based on the active one,
+// any other on the newest.
+func (f envFlags) parent() string {
+	switch {
+	case f.release != nil && *f.release != "":
+		return *f.release
+	case f.release != nil && f.promote:
+		return ""
+	}
+	return client.NewestRelease
+}
+
+// changeEnv creates a release with a changed environment, and deploys it if the flags say so.
+func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange, f envFlags) error {
+	if len(change.Set)+len(change.Unset) == 0 && !change.Replace && change.Build == "" {
+		return shell.Usage("name at least one variable")
+	}
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	s.Quiet, change.IfRelease, change.Parent = f.id, f.ifRelease, f.parent()
+	var r api.ReleaseInfo
+	err = s.Step(what, func() (string, error) {
+		r, err = rack.SetEnv(ctx, app, change)
+		return "", err
+	})
+	if err != nil {
+		return err
+	}
+	s.Say("Release: %s", r.ID)
+	if f.promote {
+		if err := s.printNewerBuild(ctx, rack, app, r); err != nil {
+			return err
+		}
+		return s.promote(ctx, rack, app, string(r.ID), PromoteFlags{Wait: f.wait, id: f.id})
+	}
+	if f.id {
+		return s.Println(string(r.ID))
+	}
+	return s.Print(r, func() error {
+		next := "promote"
+		if r.Build == "" {
+			next = "deploy"
+		}
+		fmt.Fprintf(s.Err, "Deploy it with: slipway %s -a %s\n", next, app)
+		return nil
+	})
+}
+
+// printNewerBuild mentions a newer build that is not deployed with this release.
+func (s CLI) printNewerBuild(
+	ctx context.Context, rack *client.Client, app api.AppName, promoted api.ReleaseInfo,
+) error {
+	newest, err := rack.Release(ctx, app, "")
+	if err == nil && newest.Number > promoted.Number && newest.Build != promoted.Build {
+		s.Say("Build %s is newer and was not promoted. Release %s has it with your change: slipway promote -a %s",
+			newest.Build, newest.ID, app)
+	}
+	return err
+}
+
+func (s CLI) printEnv(ctx context.Context, release string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	env, _, err := rack.Env(ctx, app, release)
+	if err != nil {
+		return err
+	}
+	return s.Print(env, func() error {
+		text := dotenv.Format(env)
+		if shell.Terminal(s.Out) != nil {
+			text = shell.Clean(text)
+		}
+		if text == "" {
+			return nil
+		}
+		return s.Println(text)
+	})
+}
+
+func (s CLI) getEnv(ctx context.Context, release, name string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	env, _, err := rack.Env(ctx, app, release)
+	if err != nil {
+		return err
+	}
+	value, ok := env[name]
+	if !ok {
+		return api.NotFoundSee("environment variable", name, slices.Sorted(maps.Keys(env)), "slipway env -a "+string(app))
+	}
+	return s.Print(map[string]string{name: value}, func() error { return s.Println(value) })
+}

@@ -1,0 +1,104 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api/client"
+	"slipway/cmd/slipway/dotenv"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) envEditCommand(release *string) *cobra.Command {
+	f := envFlags{release: release}
+	c := s.NewCommand(shell.Command{
+		Use: "edit", Short: "Change variables in an editor",
+		Long: "Open the environment in $EDITOR as a .env file: one NAME=VALUE per line, with quotes around values\n" +
+			"of several lines. Only the variables that you add, change or remove are changed. What others change\n" +
+			"in the meantime is kept.",
+		Example: "  EDITOR=vim slipway env edit --promote",
+		Run:     func(ctx context.Context, _ []string) error { return s.editEnv(ctx, f) },
+	})
+	f.add(c)
+	return c
+}
+
+func (s CLI) editEnv(ctx context.Context, f envFlags) error {
+	editor := strings.Fields(cmp.Or(s.Env["VISUAL"], s.Env["EDITOR"]))
+	if len(editor) == 0 {
+		return shell.Usage("no editor is set; set the variable EDITOR")
+	}
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	env, _, err := rack.Env(ctx, app, *f.release)
+	if err != nil {
+		return err
+	}
+	edited, err := s.edit(ctx, editor, dotenv.Format(env)+"\n")
+	if err != nil {
+		return err
+	}
+	set, _, err := dotenv.Parse(edited)
+	if err != nil {
+		return shell.Usage("the file you saved: %w; nothing was changed", err)
+	}
+	if len(set) == 0 && len(env) > 0 {
+		return shell.Usage("the file you saved has no variables; nothing was changed; to remove all: slipway env set --replace --allow-empty")
+	}
+	change := difference(env, set)
+	if len(change.Set)+len(change.Unset) == 0 {
+		s.Say("Nothing was changed.")
+		return s.Print(map[string]any{"changed": false}, shell.Nothing)
+	}
+	names := slices.Sorted(maps.Keys(change.Set))
+	return s.changeEnv(ctx, "Changing "+strings.Join(append(names, change.Unset...), ", "), change, f)
+}
+
+// difference returns what was changed in the editor. Changes that others made in the meantime are kept.
+func difference(from, to map[string]string) client.EnvChange {
+	change := client.EnvChange{Set: map[string]string{}}
+	for name, value := range to {
+		if old, ok := from[name]; !ok || old != value {
+			change.Set[name] = value
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(from)) {
+		if _, ok := to[name]; !ok {
+			change.Unset = append(change.Unset, name)
+		}
+	}
+	return change
+}
+
+// edit opens a text in an editor and returns the result. Only the owner can read the temporary file.
+func (s CLI) edit(ctx context.Context, editor []string, text string) (string, error) {
+	dir, err := os.MkdirTemp("", "slipway-env-")
+	if err != nil {
+		return "", fmt.Errorf("edit: %w", err)
+	}
+	defer os.RemoveAll(dir)
+	path := dir + "/env"
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		return "", fmt.Errorf("edit: %w", err)
+	}
+	c := exec.CommandContext(ctx, editor[0], append(editor[1:], path)...)
+	c.Stdin, c.Stdout, c.Stderr, c.Env = s.In, s.Err, s.Err, s.Environ()
+	if err := c.Run(); err != nil {
+		return "", fmt.Errorf("editor %s: %w; nothing was changed", editor[0], err)
+	}
+	edited, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("edit: %w", err)
+	}
+	return string(edited), nil
+}

@@ -1,0 +1,79 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) eventsCommand() *cobra.Command {
+	all, follow, since, last := false, false, time.Duration(0), 0
+	c := s.NewCommand(shell.Command{
+		Use: "events", Short: "Show what happened, or follow what happens",
+		Long: "Print events as they happen: who did what and why, and what the rack did. With --since or --last,\n" +
+			"print past events instead; add --follow to continue with new ones. The rack keeps the last 1000\n" +
+			"events that users caused, and 1000 others about apps, deployments, builds and nodes, but not those\n" +
+			"of processes.",
+		Example: "  slipway events\n  slipway events --all --last 50\n  slipway events --all --since 1h --json",
+	})
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		q := client.EventQuery{Last: last}
+		past := c.Flags().Changed("last") || c.Flags().Changed("since")
+		switch {
+		case c.Flags().Changed("last") && last < 1:
+			return shell.Usage("--last must be 1 or more, got %d", last)
+		case c.Flags().Changed("since") && since <= 0:
+			return shell.Usage("--since takes a time such as 1h, got %s", since)
+		case since > 0:
+			q.Since = s.Now().Add(-since)
+		}
+		q.Past = past && !follow
+		if !all {
+			var err error
+			if q.App, err = s.AppOrAll(c.Context()); err != nil {
+				return err
+			}
+		}
+		return s.events(c.Context(), q, "")
+	}
+	c.Flags().BoolVar(&all, "all", false, "events of the whole rack, not of one app")
+	c.Flags().DurationVar(&since, "since", 0, "print the events since this long ago")
+	c.Flags().IntVar(&last, "last", 0, "print this many past events")
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "continue with new events after the past ones")
+	return c
+}
+
+// events prints the events whose line contains filter.
+func (s CLI) events(ctx context.Context, q client.EventQuery, filter string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	return rack.Events(ctx, q, func(e api.Event) error { return s.printEvent(&e, filter) })
+}
+
+// printEvent prints an event if its line contains filter.
+func (s CLI) printEvent(e *api.Event, filter string) error {
+	message := e.Message
+	if e.Reason != "" {
+		if message != "" {
+			message += ", "
+		}
+		message += "because: " + e.Reason
+	}
+	line := []string{e.At.UTC().Format(shell.StampLayout), e.Type, cmp.Or(string(e.App), "-"), e.Object, e.Actor, message}
+	switch {
+	case !strings.Contains(strings.Join(line, " "), filter):
+		return nil
+	case s.JSON:
+		return s.PrintJSONLine(*e)
+	}
+	return s.Table(line, nil)
+}

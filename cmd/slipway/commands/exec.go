@@ -1,0 +1,40 @@
+package commands
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) execCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "exec PROCESS|SERVICE -- COMMAND...", Names: shell.ProcessOrServiceNames,
+		Short: "Run a command in a running process",
+		Long: "Run a command in the container of a running process. If you name a service, the command runs in any\n" +
+			"of its ready processes. On a terminal, the command gets a terminal too. The exit code is that of the\n" +
+			"command. A command in one pair of quotes is split into words as in a manifest.",
+		Example: "  slipway exec web -- sh\n  slipway exec pabcdefghij -- cat /etc/hosts", Args: shell.Between(2, -1),
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			words, err := commandLine(args[1:])
+			if err != nil {
+				return err
+			}
+			c := s.Console()
+			// The name may be a process or a service; the rack finds out which.
+			e := client.Exec{
+				Process: api.ProcessID(args[0]), Service: api.ServiceName(args[0]), Command: words, TTY: c.TTY, Size: c.Size,
+			}
+			return s.AttachStreams(ctx, c, func(ctx context.Context, streams client.Streams) (int, error) {
+				return rack.Exec(ctx, app, e, streams)
+			})
+		},
+	})
+}

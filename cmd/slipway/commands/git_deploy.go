@@ -1,0 +1,74 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// deployCommit deploys a directory of a commit.
+func (s CLI) deployCommit(ctx context.Context, rack *client.Client, t gitTarget, commit string) error {
+	tmp, err := os.MkdirTemp("", "slipway-push-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(tmp)
+	files := filepath.Join(tmp, "files")
+	if err := s.checkOut(ctx, commit, files, filepath.Join(tmp, "index")); err != nil {
+		return err
+	}
+	subject, err := s.git(ctx, "log", "-1", "--no-show-signature", "--format=%s", commit)
+	if err != nil {
+		return err
+	}
+	verbs := s
+	f := &BuildFlags{
+		promote: true, create: true, commit: commit,
+		description: fmt.Sprintf("%s %.10s %.200s", t.branch, commit, subject),
+	}
+	b, err := verbs.Build(ctx, rack, t.app, filepath.Join(files, t.dir), f)
+	if err != nil {
+		return err
+	}
+	return verbs.AfterBuild(ctx, rack, t.app, b, PromoteFlags{Wait: true})
+}
+
+// checkOut writes the files of a commit.
+func (s CLI) checkOut(ctx context.Context, commit, files, index string) error {
+	if err := os.Mkdir(files, 0o700); err != nil {
+		return err
+	}
+	repository, err := s.git(ctx, "rev-parse", "--absolute-git-dir")
+	if err != nil {
+		return err
+	}
+	there := *s.Shell
+	there.Env = maps.Clone(s.Env)
+	there.Env["GIT_DIR"], there.Env["GIT_WORK_TREE"], there.Env["GIT_INDEX_FILE"] = repository, files, index
+	// The settings of the user's own work tree are not for this one.
+	there.Env["GIT_CONFIG_PARAMETERS"] = "'core.sparseCheckout=false' 'core.splitIndex=false' 'core.fsmonitor=' " +
+		"'core.hooksPath=/dev/null'"
+	s = CLI{&there}
+	if _, err := s.git(ctx, "read-tree", commit); err != nil {
+		return err
+	}
+	entries, err := s.git(ctx, "ls-files", "--stage", "-z")
+	if err != nil {
+		return err
+	}
+	for entry := range strings.SplitSeq(entries, "\x00") {
+		if info, name, _ := strings.Cut(entry, "\t"); strings.HasPrefix(info, "160000 ") {
+			return api.Errorf(api.CodeInvalid, "%s is a submodule, whose files are not part of a push; run: slipway deploy",
+				shell.OneLine(name))
+		}
+	}
+	_, err = s.git(ctx, "checkout-index", "--all")
+	return err
+}

@@ -1,0 +1,92 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) loginCommand() *cobra.Command {
+	var name, ca, token string
+	c := s.NewCommand(shell.Command{
+		Use: "login ADDRESS", Short: "Log in to a rack",
+		Long: "Log in to the rack at HOST:PORT and remember it. The token is read from standard input, so that it\n" +
+			"stays out of the history of your shell; on a terminal, you are asked for it. An admin creates it with\n" +
+			"`slipway tokens create`. --ca is /var/lib/slipway/server/machine/trust.pem on each server; copy it from\n" +
+			"there. It is not secret.",
+		Example: "  slipway login rack.example.com:7420 --ca ca.crt < token", Args: shell.Between(1, 1),
+		Run: func(ctx context.Context, args []string) error {
+			target := client.Context{Addr: args[0], Token: token}
+			if ca != "" {
+				pem, err := os.ReadFile(ca)
+				if err != nil {
+					return shell.Usage("read the CA: %w", err)
+				}
+				target.CA = string(pem)
+			}
+			return s.login(ctx, name, target)
+		},
+	})
+	c.Flags().StringVar(&name, "name", "", "name for the rack on this machine (default: its own name)")
+	c.Flags().StringVar(&ca, "ca", "", "file with the certificate of the rack's authority")
+	c.Flags().StringVar(&token, "token", "", "the token, instead of standard input")
+	return c
+}
+
+func (s CLI) login(ctx context.Context, name string, target client.Context) error {
+	conf, err := s.LoadConfig()
+	if err != nil {
+		return err
+	}
+	if target.Token == "" {
+		if target.Token, err = s.ReadSecret(ctx, "Token: "); err != nil {
+			return err
+		}
+	}
+	var info api.RackInfo
+	err = s.Step("Trying "+target.Addr, func() (string, error) {
+		if s.Rack, err = client.Dial(ctx, target); err != nil {
+			return "", err
+		}
+		if info, err = s.Rack.Rack(ctx); err == nil {
+			target.Others, err = otherServers(ctx, s.Rack, target.Addr)
+		}
+		return info.Name, err
+	})
+	if err != nil {
+		return err
+	}
+	if name == "" {
+		name = info.Name
+	}
+	if ca := s.Rack.CA(); ca != "" {
+		target.CA = ca
+	}
+	conf.Racks[name], conf.Current = target, name
+	if err := s.SaveConfig(conf); err != nil {
+		return err
+	}
+	return s.Print(map[string]string{"rack": name, "addr": target.Addr}, func() error {
+		return s.Println(fmt.Sprintf("Rack %s is the current one.", name))
+	})
+}
+
+// otherServers returns the addresses to use when the server at addr does not respond.
+func otherServers(ctx context.Context, rack *client.Client, addr string) (others []string, err error) {
+	servers, err := rack.Servers(ctx)
+	for _, one := range servers {
+		if one.Addr != addr {
+			others = append(others, one.Addr)
+		}
+	}
+	if len(servers) < 2 { // addr may be another name of the only server
+		others = nil
+	}
+	return others, err
+}

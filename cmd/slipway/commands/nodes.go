@@ -1,0 +1,237 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) nodesCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listNodes(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "nodes", Aliases: []string{"instances"}, Short: "List, drain and remove nodes", Run: list,
+		Long: "List the machines that run processes, the CPU and memory that processes can use, and how full their\n" +
+			"disks are. You can name a node by its ID, or by its name if no other node has the same.",
+		Example: "  slipway nodes\n  slipway nodes info n3\n  slipway nodes drain n3 --reason \"new disk\"",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List nodes", Long: "List the machines that run processes.",
+			Example: "  slipway nodes list", Run: list}),
+		s.NewCommand(shell.Command{
+			Use: "info NODE", Names: shell.NodeNames, Short: "Describe a node and what it runs", Args: shell.Between(1, 1),
+			Example: "  slipway nodes info n3",
+			Long: "Describe a node: its capacity, how much of it is reserved, and its processes, if your token can read\n" +
+				"their apps.",
+			Run: func(ctx context.Context, args []string) error { return s.nodeInfo(ctx, args[0]) },
+		}),
+		s.drainCommand(),
+		s.cordonCommand("cordon NODE", nil, "Place no new processes on a node",
+			"Place no new processes on a node. Running processes stay; to move them, drain the node.", true, nil),
+		s.cordonCommand("uncordon NODE", []string{"undrain"}, "Place new processes on a node again",
+			"Place new processes on a node again, and cancel its drain. Processes that have moved do not move back.", false,
+			new(false)),
+		s.labelCommand(),
+		s.NewCommand(shell.Command{
+			Use: "pool NODE POOL", Names: shell.NodeNames, SecondNames: shell.PoolNames, Short: "Move a node into another pool",
+			Args: shell.Between(2, 2),
+			Long: "Move a node into another pool. This affects only new processes; to move the running ones, drain the\n" +
+				"node.",
+			Example: "  slipway nodes pool n3 front",
+			Run: func(ctx context.Context, args []string) error {
+				pool := api.PoolName(args[1])
+				return s.updateNode(ctx, "Moving", args[0], client.NodeChange{Pool: &pool})
+			},
+		}),
+		s.removeNodeCommand(),
+	)
+	return c
+}
+
+// cordonCommand returns the command `nodes cordon` or `nodes uncordon`.
+func (s CLI) cordonCommand(
+	use string, aliases []string, short, long string, cordoned bool, draining *bool,
+) *cobra.Command {
+	name, _, _ := strings.Cut(use, " ")
+	return s.NewCommand(shell.Command{
+		Use: use, Aliases: aliases, Names: shell.NodeNames, Short: short, Long: long, Args: shell.Between(1, 1),
+		Example: "  slipway nodes " + name + " n3",
+		Run: func(ctx context.Context, args []string) error {
+			return s.updateNode(ctx, strings.ToUpper(name[:1])+name[1:]+"ing", args[0],
+				client.NodeChange{Cordoned: &cordoned, Draining: draining})
+		},
+	})
+}
+
+func (s CLI) labelCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "label NODE NAME=VALUE... NAME-...", Names: shell.NodeNames, Short: "Set and remove labels of a node",
+		Args: shell.Between(2, -1),
+		Long: "Set labels of a node, and remove those that you write with a dash at the end. Constraints,\n" +
+			"affinities and spreads in manifests use them as node.label.NAME. Running processes stay where they\n" +
+			"are.",
+		Example: "  slipway nodes label n3 zone=a disk=ssd\n  slipway nodes label n3 disk-",
+		Run: func(ctx context.Context, args []string) error {
+			ch := client.NodeChange{Label: map[string]string{}}
+			for _, arg := range args[1:] {
+				name, value, set := strings.Cut(arg, "=")
+				gone, remove := strings.CutSuffix(arg, "-")
+				switch {
+				case set && name != "" && value != "":
+					ch.Label[name] = value
+				case !set && remove && gone != "":
+					ch.Unlabel = append(ch.Unlabel, gone)
+				default:
+					return shell.Usage("use NAME=VALUE to set a label and NAME- to remove it, got %q", arg)
+				}
+			}
+			return s.updateNode(ctx, "Labelling", args[0], ch)
+		},
+	})
+}
+
+func (s CLI) listNodes(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	nodes, err := rack.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(nodes, func() error {
+		var rows [][]string
+		for _, n := range nodes {
+			free := n.Available()
+			rows = append(rows, []string{
+				string(n.ID), n.Name, nodeStatus(n), string(n.Pool), free.CPU.String(), free.Memory.String(),
+				s.Ago(n.Since), n.Version, diskPercent(n),
+			})
+		}
+		return s.Table([]string{"ID", "NAME", "STATUS", "POOL", "CPU", "MEMORY", "SINCE", "VERSION", "DISK"}, rows)
+	})
+}
+
+func nodeStatus(n api.Node) string {
+	status := string(n.Status)
+	switch {
+	case n.Problem != "":
+		status += ", its agent does not start"
+	case n.Draining:
+		status += ", draining"
+	case n.Cordoned:
+		status += ", cordoned"
+	}
+	if n.DiskAtLeast(api.DiskNearlyFull) {
+		status += ", disk " + string(n.Disk.Level)
+	}
+	return status
+}
+
+// diskPercent returns how much of the disk of a node is used; "" if that is not known.
+func diskPercent(n api.Node) string {
+	if n.Disk == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d%%", n.Disk.Percent())
+}
+
+// diskUse describes the disk of a node, with a line for each volume that takes more than it reserves.
+func diskUse(n api.Node) string {
+	if n.Disk == nil {
+		return ""
+	}
+	text := fmt.Sprintf("%s (%s)", n.Disk, n.Disk.Path)
+	for _, v := range n.Disk.Oversized {
+		text += fmt.Sprintf("\n%s of %s takes %s, and reserves %s", v.Service, v.App, v.Size, v.Reserved)
+	}
+	return text
+}
+
+// twins describes the machines that were refused because they claimed to be a node.
+func (s CLI) twins(n api.Node) string {
+	var lines []string
+	for _, t := range n.Twins {
+		lines = append(lines, fmt.Sprintf("%s at %s, refused %s", t.Name, t.Addr, s.Ago(t.At)))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (s CLI) nodeInfo(ctx context.Context, node string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	info, err := rack.Node(ctx, node)
+	if err != nil {
+		return err
+	}
+	return s.Print(info, func() error {
+		n, total := info.Node, info.Node.Available()
+		err := s.PrintFields("ID", string(n.ID), "Name", n.Name, "Status", nodeStatus(n), "Since", s.Ago(n.Since), "Problem",
+			n.Problem, "Ending", n.Ending, "Pool", string(n.Pool),
+			"Labels", strings.Join(pairs(n.Labels), " "), "Address", n.Addr, "Version", n.Version,
+			"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, total.CPU),
+			"Memory", fmt.Sprintf("%s of %s reserved", info.Used.Memory, total.Memory),
+			"Disk", fmt.Sprintf("%s of %s reserved", info.Used.Disk, total.Disk), "Space", diskUse(n), "Twins", s.twins(n),
+			"Devices", strings.Join(devices(n.Devices), ", "), "Data", strings.Join(allData(info.Volumes), "\n"),
+			"Attributes", strings.Join(pairs(n.Attributes), "\n"))
+		if err != nil || len(info.Processes) == 0 {
+			return err
+		}
+		var rows [][]string
+		for _, p := range info.Processes {
+			rows = append(rows, []string{string(p.ID), string(p.App), string(p.Service), string(p.Kind), p.Status,
+				string(p.Release), s.Ago(p.Started)})
+		}
+		return s.Table([]string{"PROCESS", "APP", "SERVICE", "KIND", "STATUS", "RELEASE", "STARTED"}, rows)
+	})
+}
+
+// pairs formats a map as name=value, sorted by name.
+func pairs(m map[string]string) (out []string) {
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		out = append(out, name+"="+m[name])
+	}
+	return out
+}
+
+func devices(groups []api.Device) (out []string) {
+	for _, d := range groups {
+		ask := api.DeviceAsk{Kind: d.Kind, Vendor: d.Vendor, Model: d.Model}
+		out = append(out, fmt.Sprintf("%d %s", len(d.Instances), ask.String()))
+	}
+	return out
+}
+
+func (s CLI) updateNode(ctx context.Context, doing, node string, ch client.NodeChange) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var n api.Node
+	err = s.Step(doing+" node "+shell.OneLine(node), func() (string, error) {
+		n, err = rack.UpdateNode(ctx, node, ch)
+		switch {
+		case err != nil:
+			return "", err
+		case ch.Pool != nil:
+			return "pool " + string(n.Pool), nil
+		case len(ch.Label)+len(ch.Unlabel) > 0:
+			return cmp.Or(strings.Join(pairs(n.Labels), " "), "no labels"), nil
+		}
+		return nodeStatus(n), nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(n, shell.Nothing)
+}

@@ -1,0 +1,271 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// The timing of a drain.
+const (
+	drainEvery       = 300 * time.Millisecond // polling interval
+	drainReasonDelay = 3 * time.Second        // without a change, before the reason is printed
+)
+
+func (s CLI) drainCommand() *cobra.Command {
+	yes, wait, noWait := false, true, false
+	c := s.NewCommand(shell.Command{
+		Use: "drain NODE", Aliases: []string{"terminate"}, Names: shell.NodeNames,
+		Short: "Move the processes of a node to other nodes", Args: shell.Between(1, 1),
+		Long: "Move the processes of a node to other nodes. As in a deployment, deployment.minimum and maximum\n" +
+			"apply. The command first shows what happens to each process, and asks. One-offs and builds run to\n" +
+			"their end. Databases and services with volumes cannot move, and keep running. The command ends when\n" +
+			"all others have left; if you interrupt it, the drain continues. The node gets no new processes until\n" +
+			"you run: slipway nodes uncordon",
+		Example: "  slipway nodes drain n3\n  slipway nodes drain n3 --yes --no-wait --reason \"new disk\"",
+		Run: func(ctx context.Context, args []string) error {
+			return s.drain(ctx, args[0], yes, wait && !noWait)
+		},
+	})
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the processes have left")
+	c.Flags().BoolVar(&noWait, "no-wait", false, "do not wait")
+	return c
+}
+
+// drained is the JSON output of a drain.
+type drained struct {
+	Node    api.NodeID    `json:"node"`
+	Plan    api.DrainPlan `json:"plan"`
+	Drained bool          `json:"drained"` // the node is empty
+}
+
+func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	info, err := rack.Node(ctx, node)
+	if err != nil {
+		return err
+	}
+	n := info.Node
+	doc := drained{Node: n.ID, Drained: len(info.Processes) == 0}
+	if doc.Plan, err = rack.PlanDrain(ctx, string(n.ID)); err != nil {
+		return err
+	}
+	if err := s.printDrainPlan(ctx, rack, n, doc.Plan); err != nil {
+		return err
+	}
+	if !yes && !n.Draining && len(doc.Plan.Moves) > 0 {
+		if err := s.Confirm(ctx, fmt.Sprintf("Drain node %s?", n.Name)); err != nil {
+			return err
+		}
+	}
+	began := s.Now()
+	err = s.Step("Draining node "+n.Name, func() (string, error) {
+		_, err := rack.UpdateNode(ctx, string(n.ID), client.NodeChange{Draining: new(true)})
+		return "", err
+	})
+	if err == nil && wait {
+		staying := stayingOf(doc.Plan)
+		if err = s.awaitDrained(ctx, rack, info, staying); err == nil {
+			doc.Drained = len(staying) == 0
+			s.sayDrained(info, staying, s.Now().Sub(began))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return s.Print(doc, shell.Nothing)
+}
+
+// stayingOf returns the services whose copies stay on a node, because their volumes are there.
+func stayingOf(plan api.DrainPlan) map[api.ServiceKey]bool {
+	staying := map[api.ServiceKey]bool{}
+	for _, m := range plan.Moves {
+		if m.Stays {
+			staying[api.ServiceKey{App: m.App, Service: m.Service}] = true
+		}
+	}
+	return staying
+}
+
+// sayDrained prints the end of a drain. It advises to remove the node only if no data would be lost.
+func (s CLI) sayDrained(info api.NodeInfo, staying map[api.ServiceKey]bool, took time.Duration) {
+	n := info.Node
+	data := slices.DeleteFunc(slices.Clone(info.Volumes), func(r api.VolumeRecord) bool { return r.PerNode })
+	if len(data) == 0 && len(staying) == 0 {
+		s.Say("Node %s is drained (%s); to remove it, stop its agent, then: slipway nodes remove %s; to use it again: slipway nodes uncordon %s",
+			n.Name, shell.FormatDuration(took), n.ID, n.ID)
+		return
+	}
+	s.Say("Node %s is drained (%s), except for what cannot move:", n.Name, shell.FormatDuration(took))
+	for i := range data {
+		if name := dataOf(&data[i]); staying[data[i].Key()] {
+			s.Say("  %s, which keeps running", name)
+		} else {
+			s.Say("  %s", name)
+		}
+	}
+	s.Say("Do not remove the node: this data would be lost. What stops there, as in a reboot, starts again only after: slipway nodes uncordon %s",
+		n.ID)
+}
+
+// printDrainPlan prints what a drain would do, as progress.
+func (s CLI) printDrainPlan(ctx context.Context, rack *client.Client, n api.Node, plan api.DrainPlan) error {
+	if len(plan.Moves) == 0 {
+		s.Say("Node %s runs nothing.", n.Name)
+		return nil
+	}
+	nodes, err := rack.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	names := map[api.NodeID]string{}
+	for _, other := range nodes {
+		names[other.ID] = other.Name
+	}
+	gone, stuck := map[string]bool{}, 0
+	var rows [][]string
+	for _, m := range plan.Moves {
+		service, downtime, note := string(m.App)+"/"+string(m.Service), "none", m.Reason
+		if m.Wait != "" {
+			stuck++
+			note = strings.TrimPrefix(note+"; "+m.Wait, "; ")
+		}
+		if m.Downtime {
+			gone[service] = true
+			downtime = "until there is room"
+			if m.To != "" {
+				downtime = "up to " + shell.FormatDuration(m.Expected)
+			}
+		}
+		to := cmp.Or(names[m.To], string(m.To))
+		rows = append(rows, []string{string(m.Process), service, string(m.Kind), cmp.Or(to, "-"), downtime, note})
+	}
+	told := *s.Shell
+	told.Out = s.Progress()
+	if err := told.Table([]string{"PROCESS", "SERVICE", "KIND", "SUCCESSOR ON", "DOWNTIME", "NOTE"}, rows); err != nil {
+		return err
+	}
+	if len(gone) > 0 {
+		s.Say("%s will be down for a while.", shell.Count(len(gone), "service"))
+	}
+	if stuck > 0 {
+		s.Say("%s no room elsewhere; to see why, run: slipway what-if node drain %s", copiesHave(stuck), n.ID)
+	}
+	return nil
+}
+
+func copiesHave(copies int) string {
+	if copies == 1 {
+		return "1 copy has"
+	}
+	return fmt.Sprintf("%d copies have", copies)
+}
+
+// awaitDrained waits until a node has only copies of the services that stay, and prints each process that has left. It
+// continues when the rack was unavailable for a while.
+func (s CLI) awaitDrained(
+	ctx context.Context, rack *client.Client, info api.NodeInfo, staying map[api.ServiceKey]bool,
+) error {
+	n := info.Node
+	w := &drainWatch{s: s.Shell, rack: rack, node: n, staying: staying, printed: map[string]bool{}, changed: s.Now()}
+	w.running = w.leaving(info.Processes)
+	err := s.Retry(ctx, true, func(heard func()) error {
+		tick := time.NewTicker(drainEvery)
+		defer tick.Stop()
+		for {
+			empty, err := w.poll(ctx)
+			if err != nil || empty {
+				return err
+			}
+			heard()
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-tick.C:
+			}
+		}
+	})
+	if ctx.Err() != nil {
+		fmt.Fprintf(s.Err,
+			"The drain continues; follow it with: slipway nodes drain %s; cancel it with: slipway nodes uncordon %s\n", n.ID,
+			n.ID)
+		return ctx.Err()
+	}
+	return err
+}
+
+// drainWatch prints the progress of a drain.
+type drainWatch struct {
+	s       *shell.Shell
+	rack    *client.Client
+	node    api.Node
+	staying map[api.ServiceKey]bool
+	running map[api.ProcessID]api.ProcessInfo
+	printed map[string]bool // reasons already printed
+	changed time.Time       // time of the last change, or the last explain
+}
+
+// poll checks the node once, and reports whether all have left that can.
+func (w *drainWatch) poll(ctx context.Context) (bool, error) {
+	info, err := w.rack.Node(ctx, string(w.node.ID))
+	if err != nil {
+		return false, err
+	}
+	if !info.Node.Draining {
+		return false, api.Errorf(api.CodeConflict, "the drain of node %s was cancelled", w.node.Name)
+	}
+	there := w.leaving(info.Processes)
+	for _, id := range slices.Sorted(maps.Keys(w.running)) {
+		if p := w.running[id]; there[id].ID == "" {
+			w.changed = w.s.Now()
+			w.s.Say("%s/%s %s has left, %d to go", p.App, p.Service, id, len(there))
+		}
+	}
+	w.running = there
+	if len(there) == 0 || w.s.Now().Sub(w.changed) < drainReasonDelay {
+		return len(there) == 0, nil
+	}
+	w.changed = w.s.Now()
+	return false, w.explain(ctx)
+}
+
+// leaving returns the processes that the drain waits for, by ID.
+func (w *drainWatch) leaving(processes []api.ProcessInfo) map[api.ProcessID]api.ProcessInfo {
+	m := map[api.ProcessID]api.ProcessInfo{}
+	for _, p := range processes {
+		if p.Kind != api.KindService || !w.staying[api.ServiceKey{App: p.App, Service: p.Service}] {
+			m[p.ID] = p
+		}
+	}
+	return m
+}
+
+// explain prints what the drain is waiting for, each reason once.
+func (w *drainWatch) explain(ctx context.Context) error {
+	plan, err := w.rack.PlanDrain(ctx, string(w.node.ID))
+	if err != nil {
+		return err
+	}
+	for _, m := range plan.Moves {
+		text := fmt.Sprintf("%s/%s %s: %s", m.App, m.Service, m.Process, cmp.Or(m.Wait, m.Reason))
+		if (m.Wait != "" || m.Reason != "") && !m.Stays && !w.printed[text] {
+			w.printed[text] = true
+			w.s.Say("Waiting: %s", shell.OneLine(text))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,297 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/api/pools"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) poolsCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listPools(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "pools", Short: "List pools, and choose how they are filled and grow", Run: list,
+		Example: "  slipway pools\n  slipway pools set front --strategy spread\n  slipway pools set front --min 1 --max 5",
+		Long: "List the pools: named groups of nodes that services can ask for. If the rack adds and removes the\n" +
+			"machines of a pool, the list shows what it will do next, and why.",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List pools", Long: "List the pools.",
+			Example: "  slipway pools list", Run: list}),
+		s.setPoolCommand(),
+	)
+	return c
+}
+
+// poolFlags are the flags of `pools set`.
+type poolFlags struct {
+	strategy   string
+	provider   string
+	secretFile string
+	targets    []string
+	growth     pools.Growth
+	changed    func(flag string) bool
+}
+
+// growthFlags are the flags that are about machines.
+var growthFlags = []string{"min", "max", "headroom", "provider", "program", "url", "group", "secret-file", "idle",
+	"price"}
+
+func (s CLI) setPoolCommand() *cobra.Command {
+	var f poolFlags
+	c := s.NewCommand(shell.Command{
+		Use: "set NAME", Names: shell.PoolNames, Short: "Choose how a pool is filled, and how it gets machines",
+		Args: shell.Between(1, 1),
+		Long: "Choose how new processes fill the nodes of a pool: binpack prefers the fullest node with room,\n" +
+			"spread the emptiest. Running processes stay where they are.\n\n" +
+			"With --provider, the rack adds a machine when processes have no room, and removes one when the others\n" +
+			"have room for all it runs. The provider `command` is a program of yours on the servers, `webhook` an\n" +
+			"HTTPS address, `aws` an Auto Scaling group in the account of `slipway aws`, and `none` leaves the\n" +
+			"machines to you. What you do not name stays as it is.\n\n" +
+			"With --target-groups, the load balancers of AWS send requests to the nodes of the pool that are ready.",
+		Example: "  slipway pools set front --strategy spread\n" +
+			"  slipway pools set front --min 1 --max 5 --provider command --program /etc/slipway/pools/cloud\n" +
+			"  slipway pools set front --min 1 --max 5 --provider aws --group slipway-front\n" +
+			"  slipway pools set front --headroom 20 --idle 30m --price 48.50\n" +
+			"  slipway pools set front --target-groups ARN",
+		Run: func(ctx context.Context, args []string) error { return s.setPool(ctx, api.PoolName(args[0]), f) },
+	})
+	f.changed = func(flag string) bool { return c.Flags().Changed(flag) }
+	c.Flags().StringVar(&f.strategy, "strategy", "", "binpack or spread")
+	c.Flags().IntVar(&f.growth.Min, "min", 0, "fewest nodes")
+	c.Flags().IntVar(&f.growth.Max, "max", 0, "most nodes")
+	c.Flags().IntVar(&f.growth.Headroom, "headroom", 0, "room that stays free, in percent of what processes reserve")
+	c.Flags().StringVar(&f.provider, "provider", "", "what creates and ends machines: command, webhook, aws or none")
+	c.Flags().StringVar(&f.growth.Program, "program", "", "path of the program on the servers")
+	c.Flags().StringVar(&f.growth.URL, "url", "", "address of the webhook")
+	c.Flags().StringVar(&f.growth.Group, "group", "", "name of the Auto Scaling group")
+	c.Flags().StringVar(&f.secretFile, "secret-file", "", "file with the token that the webhook expects")
+	c.Flags().DurationVar(&f.growth.Idle, "idle", pools.IdleDefault,
+		"how long a machine must not be needed before it is removed")
+	c.Flags().Float64Var(&f.growth.Price, "price", 0, "what a machine costs a month")
+	c.Flags().StringSliceVar(&f.targets, "target-groups", nil,
+		"ARNs of the target groups at AWS that get the nodes, or none")
+	return c
+}
+
+// settings returns what the flags change of a pool.
+func (f *poolFlags) settings(now pools.Pool) (pools.Settings, error) {
+	out := pools.Settings{Pool: api.Pool{Name: now.Name, Strategy: api.Strategy(f.strategy)}}
+	grows := slices.ContainsFunc(growthFlags, f.changed)
+	if f.changed("target-groups") {
+		if slices.Equal(f.targets, []string{"none"}) {
+			f.targets = []string{}
+		}
+		out.TargetGroups = &f.targets
+	}
+	fills := f.changed("strategy") || !grows && out.TargetGroups == nil
+	if fills && f.strategy != string(api.BinPack) && f.strategy != string(api.EvenOut) {
+		return out, shell.Usage("--strategy takes %s or %s, got %q", api.BinPack, api.EvenOut, f.strategy)
+	}
+	if !grows {
+		return out, nil
+	}
+	if f.provider == "none" {
+		out.Manual = true
+		return out, nil
+	}
+	g := pools.Growth{Idle: pools.IdleDefault}
+	if now.Growth != nil {
+		g = *now.Growth
+	}
+	for flag, set := range map[string]func(){
+		"min": func() { g.Min = f.growth.Min }, "max": func() { g.Max = f.growth.Max }, "headroom": func() {
+			g.Headroom = f.growth.Headroom
+		},
+		"provider": func() { g.Provider, g.Program, g.URL, g.Group = f.provider, "", "", "" },
+		"idle":     func() { g.Idle = f.growth.Idle }, "price": func() { g.Price = f.growth.Price },
+	} {
+		if f.changed(flag) {
+			set()
+		}
+	}
+	if f.changed("program") {
+		g.Program = f.growth.Program
+	}
+	if f.changed("url") {
+		g.URL = f.growth.URL
+	}
+	if f.changed("group") {
+		g.Group = f.growth.Group
+	}
+	if g.Provider == "" {
+		return out, shell.Usage("pool %s has no provider that could create machines; name one with --provider", now.Name)
+	}
+	out.Growth = &g
+	if f.secretFile != "" {
+		b, err := os.ReadFile(f.secretFile)
+		if err != nil {
+			return out, shell.Usage("read the token of the webhook: %w", err)
+		}
+		out.Secret = strings.TrimSpace(string(b))
+	}
+	return out, nil
+}
+
+func (s CLI) setPool(ctx context.Context, name api.PoolName, f poolFlags) error {
+	some := pools.Pool{Pool: api.Pool{Name: name}, Growth: &pools.Growth{Provider: pools.Command}}
+	if _, err := f.settings(some); err != nil {
+		return err // whatever the pool is like
+	}
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	now := pools.Pool{Pool: api.Pool{Name: name}}
+	if slices.ContainsFunc(growthFlags, f.changed) {
+		all, err := rack.DescribePools(ctx)
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(all, func(p pools.Pool) bool { return p.Name == name }); i >= 0 {
+			now = all[i]
+		}
+	}
+	change, err := f.settings(now)
+	if err != nil {
+		return err
+	}
+	err = s.Step("Updating pool "+string(name), func() (string, error) {
+		now, err = rack.SetPool(ctx, change)
+		text := "strategy " + string(now.Strategy)
+		if g := now.Growth; g != nil {
+			text += fmt.Sprintf(", %d to %d nodes from %s", g.Min, g.Max, g.From())
+		}
+		if len(now.TargetGroups) > 0 {
+			text += ", targets of " + pools.TargetGroupNames(now.TargetGroups)
+		}
+		return text, err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(now, shell.Nothing)
+}
+
+func (s CLI) listPools(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := rack.DescribePools(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(all, func() error {
+		head := []string{"POOL", "STRATEGY"}
+		grows := slices.ContainsFunc(all, func(p pools.Pool) bool { return p.Growth != nil })
+		if grows {
+			head = append(head, "NODES", "MIN", "MAX", "A MONTH", "NEXT")
+		}
+		var rows, machines [][]string
+		for _, p := range all {
+			row := []string{string(p.Name), string(p.Strategy)}
+			if grows {
+				row = append(row, fmt.Sprint(p.Nodes), "", "", "", p.Next)
+			}
+			if g := p.Growth; g != nil {
+				row[3], row[4] = fmt.Sprint(g.Min), fmt.Sprint(g.Max)
+			}
+			if p.Monthly > 0 {
+				row[5] = fmt.Sprintf("%.2f", p.Monthly)
+			}
+			rows = append(rows, row)
+			machines = append(machines, s.machines(p)...)
+		}
+		if err := s.Table(head, rows); err != nil {
+			return err
+		}
+		if len(machines) > 0 {
+			if err := s.Table([]string{"MACHINE", "POOL", "PHASE", "SINCE", "REASON"}, machines); err != nil {
+				return err
+			}
+		}
+		return s.printTargets(all)
+	})
+}
+
+// printTargets prints which target groups get the nodes of each pool, and what is wrong.
+func (s CLI) printTargets(all []pools.Pool) error {
+	for _, p := range all {
+		if len(p.TargetGroups) == 0 {
+			continue
+		}
+		text := fmt.Sprintf("The nodes of pool %s are targets of %s", p.Name, pools.TargetGroupNames(p.TargetGroups))
+		if p.TargetProblem != "" {
+			text += ": " + p.TargetProblem
+		}
+		if err := s.Println(shell.Clean(text + ".")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// machines lists the machines of a pool that come or go, and those that their provider has a problem with.
+func (s CLI) machines(p pools.Pool) (rows [][]string) {
+	for _, m := range p.Machines {
+		if m.Phase != pools.Ready || m.Problem != "" {
+			reason := m.Reason
+			if m.Problem != "" {
+				reason = m.Problem
+			}
+			rows = append(rows, []string{string(m.ID), string(p.Name), string(m.Phase), s.Ago(m.Since), reason})
+		}
+	}
+	return rows
+}
+
+// nextMax is how long `capacity` waits for what only some racks know.
+const nextMax = 5 * time.Second
+
+// printNext prints what the machines of each pool cost that the rack adds and removes, and what it will do next.
+func (s CLI) printNext(ctx context.Context, rack *client.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, nextMax)
+	defer cancel()
+	all, err := rack.DescribePools(ctx)
+	if err != nil {
+		return err
+	}
+	for _, p := range all {
+		if p.Growth != nil && p.Growth.Price > 0 {
+			least, most := costs(p)
+			if err := s.Println(fmt.Sprintf("The machines of pool %s cost %.2f a month now, %.2f to %.2f with %d to %d nodes.",
+				p.Name, p.Monthly, least, most, p.Growth.Min, p.Growth.Max)); err != nil {
+				return err
+			}
+		}
+		if p.Growth == nil || p.Next == "" {
+			continue
+		}
+		if err := s.Println(shell.Clean(fmt.Sprintf("Next in pool %s: %s.", p.Name, p.Next))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// costs returns what the machines of a pool cost a month when it has the fewest and the most nodes. Those that
+// operators have added are in both, and cost the rack nothing.
+func costs(p pools.Pool) (least, most float64) {
+	own := p.Nodes
+	for _, m := range p.Machines {
+		if !m.Phase.Coming() && m.Phase != pools.Removing || m.Phase == pools.Joined {
+			own--
+		}
+	}
+	return float64(max(0, p.Growth.Min-own)) * p.Growth.Price, float64(max(0, p.Growth.Max-own)) * p.Growth.Price
+}

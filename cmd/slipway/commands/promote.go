@@ -1,0 +1,113 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// PromoteFlags has the flags of commands that promote a release.
+type PromoteFlags struct {
+	Wait         bool
+	id           bool // print only the ID of the release
+	notesPrinted bool // the notes of the release were already printed
+	Continue     bool // do not promote, but let a canary go on
+}
+
+func (s CLI) promoteCommand() *cobra.Command {
+	c := s.newPromoteCommand()
+	c.Example = "  slipway promote"
+	return c
+}
+
+// newPromoteCommand returns the command for `promote` and `releases promote`.
+func (s CLI) newPromoteCommand() *cobra.Command {
+	p := PromoteFlags{}
+	c := s.NewCommand(shell.Command{
+		Use: "promote [RELEASE]", Names: shell.ReleaseNames, Short: "Deploy a release",
+		Long: "Deploy a release (default: the newest). You cannot promote a release that is older than the active\n" +
+			"one; to go back, use `slipway releases rollback`.\n\n" +
+			"If the deployment is a canary, --continue moves the next share of the clients without waiting any longer.",
+		Example: "  slipway releases promote RABCDEFGHIJ\n  slipway promote --continue", Args: shell.Between(0, 1),
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			if p.Continue {
+				return s.continueCanary(ctx, rack, app, args, p)
+			}
+			return s.promote(ctx, rack, app, shell.First(args), p)
+		},
+	})
+	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
+	c.Flags().BoolVar(&p.Continue, "continue", false, "let the canary in progress go on to its next share")
+	return c
+}
+
+// continueCanary lets the next share of the clients move to the new release.
+func (s CLI) continueCanary(
+	ctx context.Context, rack *client.Client, app api.AppName, args []string, p PromoteFlags,
+) error {
+	if len(args) > 0 {
+		return shell.Usage("--continue acts on the deployment in progress, so it takes no release")
+	}
+	var d api.Deployment
+	err := s.Step("Moving the next share of the clients", func() (string, error) {
+		var err error
+		d, err = rack.ContinueDeployment(ctx, app)
+		return string(d.ID), err
+	})
+	if err != nil {
+		return err
+	}
+	p.notesPrinted = true
+	return s.afterPromotion(ctx, rack, app, d, p)
+}
+
+// promote deploys a release; "" is the newest.
+func (s CLI) promote(ctx context.Context, rack *client.Client, app api.AppName, release string, p PromoteFlags) error {
+	what := release
+	if what == "" {
+		what = "newest release"
+	}
+	var d api.Deployment
+	err := s.Step("Promoting "+what, func() (string, error) {
+		var err error
+		d, err = rack.Promote(ctx, app, release)
+		return string(d.ID), err
+	})
+	if err != nil {
+		return err
+	}
+	return s.afterPromotion(ctx, rack, app, d, p)
+}
+
+// afterPromotion prints the notes of the release, and then follows the deployment or only prints its ID.
+func (s CLI) afterPromotion(
+	ctx context.Context, rack *client.Client, app api.AppName, d api.Deployment, p PromoteFlags,
+) error {
+	if !p.notesPrinted {
+		r, err := rack.Release(ctx, app, string(d.Release))
+		if err != nil {
+			return err
+		}
+		for _, note := range r.Notes {
+			s.Say("note: %s", shell.Clean(note))
+		}
+	}
+	if p.Wait {
+		return s.WatchDeployment(ctx, rack, app, string(d.ID), p.id)
+	}
+	if p.id {
+		return s.Println(string(d.Release))
+	}
+	return s.Print(d, func() error {
+		return s.Println(fmt.Sprintf("Follow it with: slipway deploy --attach -a %s", app))
+	})
+}

@@ -1,0 +1,167 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) psCommand() *cobra.Command {
+	f := client.ProcessFilter{}
+	everywhere := false
+	var service, release string
+	list := func(ctx context.Context, _ []string) error {
+		f.Service, f.Release = api.ServiceName(service), api.ReleaseID(release)
+		return s.listProcesses(ctx, f, everywhere)
+	}
+	c := s.NewCommand(shell.Command{
+		Use: "ps", Short: "List and stop processes", Run: list, Long: "List the processes of an app.",
+		Example: "  slipway ps\n  slipway ps --all\n  slipway ps stop pabcdefghij",
+	})
+	flags := c.PersistentFlags()
+	flags.StringVarP(&service, "service", "s", "", "only this service")
+	flags.StringVar(&release, "release", "", "only this release")
+	flags.BoolVar(&f.All, "all", false, "include processes that have ended")
+	flags.BoolVar(&everywhere, "rack-wide", false, "processes of all apps")
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List processes", Long: "List the processes of an app.",
+			Example: "  slipway ps list", Run: list}),
+		s.NewCommand(shell.Command{
+			Use: "info PROCESS", Names: shell.ProcessNames, Short: "Describe a process",
+			Long:    "Describe a process, running or ended.",
+			Example: "  slipway ps info pabcdefghij", Args: shell.Between(1, 1),
+			Run: func(ctx context.Context, args []string) error { return s.processInfo(ctx, args[0]) },
+		}),
+		s.NewCommand(shell.Command{
+			Use: "stop PROCESS...", Names: shell.ProcessNames, Short: "Stop processes", Example: "  slipway ps stop pabcdefghij",
+			Args: shell.Between(1, -1), Long: "Stop processes. The rack replaces a copy of a service, but not a one-off.",
+			Run: s.stopProcesses,
+		}),
+	)
+	return c
+}
+
+// listProcesses prints the processes that match.
+func (s CLI) listProcesses(ctx context.Context, f client.ProcessFilter, everywhere bool) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	if !everywhere {
+		if f.App, err = s.AppOrAll(ctx); err != nil {
+			return err
+		}
+		everywhere = f.App == ""
+	}
+	processes, err := rack.Processes(ctx, f)
+	if err != nil {
+		return err
+	}
+	for i := range processes {
+		processes[i].Used = nil // changes all the time, and scripts compare lists; see top
+	}
+	return s.Print(processes, func() error {
+		head := []string{"ID", "SERVICE", "STATUS", "RELEASE", "STARTED", "COMMAND"}
+		if everywhere {
+			head = []string{"ID", "APP", "SERVICE", "STATUS", "RELEASE", "STARTED", "COMMAND"}
+		}
+		var rows [][]string
+		for _, p := range processes {
+			row, release := []string{string(p.ID)}, string(p.Release)
+			if p.KeptFrom != "" {
+				release += " (kept)"
+			}
+			if everywhere {
+				row = append(row, string(p.App))
+			}
+			rows = append(rows, append(row, string(p.Service), p.Status, release, s.Ago(p.Started), p.Command))
+		}
+		if err := s.Table(head, rows); err != nil {
+			return err
+		}
+		s.notePauses(processes)
+		if everywhere || f.Release != "" {
+			return nil
+		}
+		services, err := rack.Services(ctx, f.App)
+		s.NoteSleep(services, f.Service)
+		s.noteMissing(f, services, processes)
+		return err
+	})
+}
+
+// noteMissing says which services should have copies but have none, such as those that keep crashing.
+func (s CLI) noteMissing(f client.ProcessFilter, services []api.ServiceInfo, processes []api.ProcessInfo) {
+	for _, v := range services {
+		here := func(p api.ProcessInfo) bool { return p.Service == v.Name && p.Kind == api.KindService }
+		if v.Count > 0 && v.Ready == 0 && (f.Service == "" || f.Service == v.Name) && !slices.ContainsFunc(processes, here) {
+			fmt.Fprintf(s.Err, "NOTE: no copy of %s is running; to see why: slipway why %s -a %s\n", v.Name, v.Name, f.App)
+		}
+	}
+}
+
+// notePauses says which apps get no new requests, and who has paused them. It is no part of the table.
+func (s CLI) notePauses(processes []api.ProcessInfo) {
+	told := map[string]bool{}
+	for _, p := range processes {
+		if p.Paused == nil {
+			continue
+		}
+		what := string(p.App)
+		if p.Paused.Service != "" {
+			what += "/" + string(p.Paused.Service)
+		}
+		if !told[what] {
+			told[what] = true
+			fmt.Fprintf(s.Err, "NOTE: %s was paused by %s %s; to end the pause: slipway apps resume %s\n", what,
+				shell.OneLine(p.Paused.By), s.Ago(p.Paused.Since), p.App)
+		}
+	}
+}
+
+func (s CLI) processInfo(ctx context.Context, id string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := rack.Process(ctx, app, api.ProcessID(id))
+	if err != nil {
+		return err
+	}
+	return s.Print(p, func() error {
+		exit, ready, release := "", "", string(p.Release)
+		if p.KeptFrom != "" {
+			release += ", kept from " + string(p.KeptFrom)
+		}
+		if p.Exit != nil {
+			exit = fmt.Sprint(*p.Exit)
+		}
+		if p.Ready {
+			ready = "true"
+		}
+		return s.PrintFields("Id", string(p.ID), "App", string(p.App), "Service", string(p.Service), "Kind", string(p.Kind),
+			"Command", p.Command, "Node", p.Node, "Release", release, "Status", p.Status, "Health", string(p.Health),
+			"Ready", ready, "Address", p.Addr, "Created", s.Ago(p.Created), "Started", s.Ago(p.Started),
+			"Ended", s.Ago(p.Ended), "Exit code", exit, "Message", p.Message)
+	})
+}
+
+func (s CLI) stopProcesses(ctx context.Context, ids []string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		err := s.Step("Stopping "+id, func() (string, error) { return "", rack.StopProcess(ctx, app, api.ProcessID(id)) })
+		if err != nil {
+			return err
+		}
+	}
+	return s.Print(map[string]any{"stopped": ids}, shell.Nothing)
+}

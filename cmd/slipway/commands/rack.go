@@ -1,0 +1,168 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+	"slipway/internal/durable"
+)
+
+func (s CLI) rackCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "rack", Short: "Describe the rack", Example: "  slipway rack\n  slipway rack -r production --json",
+		Long: "Describe the rack: its domain, its machines, and how much of them is reserved.",
+		Run: func(ctx context.Context, _ []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			info, err := rack.Rack(ctx)
+			if err != nil {
+				return err
+			}
+			troubles := ""
+			if info.Troubles > 0 {
+				troubles = fmt.Sprintf("%d; see: slipway status", info.Troubles)
+			}
+			return s.Print(info, func() error {
+				return s.PrintFields("Name", info.Name, "Domain", info.Domain, "Status", info.Status,
+					"Troubles", troubles, "Version", info.Version,
+					"Servers", fmt.Sprint(info.Servers), "Nodes", fmt.Sprint(info.Nodes), "Apps", fmt.Sprint(info.Apps),
+					"Processes", fmt.Sprint(info.Processes),
+					"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, info.Capacity.CPU),
+					"Memory", fmt.Sprintf("%s of %s reserved", info.Used.Memory, info.Capacity.Memory))
+			})
+		},
+	})
+	c.AddCommand(s.serversCommand(), s.upgradeCommand(), s.caCommand(), s.joinTokenCommand(), s.backupCommand(),
+		s.rackPsCommand(), s.rackLogsCommand(), s.accessCommand(),
+		s.sharedResourcesCommand(), s.bucketCommand())
+	return c
+}
+
+func (s CLI) serversCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "servers", Short: "List the servers of the rack",
+		Example: "  slipway rack servers\n  slipway rack servers remove s2",
+		Long:    "List the servers of the rack. More than half of the voters must answer.",
+		Run: func(ctx context.Context, _ []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			servers, err := rack.Servers(ctx)
+			if err != nil {
+				return err
+			}
+			return s.Print(servers, func() error {
+				var rows [][]string
+				for _, one := range servers {
+					rows = append(rows,
+						[]string{one.ID, one.Name, one.Status, serverRole(one), one.Addr, one.Version, s.Ago(one.Joined)})
+				}
+				return s.Table([]string{"ID", "NAME", "STATUS", "ROLE", "ADDRESS", "VERSION", "JOINED"}, rows)
+			})
+		},
+	})
+	c.AddCommand(s.NewCommand(shell.Command{
+		Use: "remove SERVER", Short: "Remove a server for good", Args: shell.Between(1, 1),
+		Example: "  slipway rack servers remove s2 --reason \"disk is broken\"",
+		Long: "Remove a server for good, by its ID or name. To join it again, empty its data directory first. The\n" +
+			"rack itself removes a server that has not answered for ten minutes, if at least three voters remain.",
+		Run: func(ctx context.Context, args []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			err = s.Step("Removing server "+shell.OneLine(args[0]), func() (string, error) {
+				return "", rack.RemoveServer(ctx, args[0])
+			})
+			if err != nil {
+				return err
+			}
+			return s.Print(map[string]string{"server": args[0]}, func() error { return nil })
+		},
+	}))
+	return c
+}
+
+// serverRole returns the role of a server in the cluster.
+func serverRole(one api.Server) string {
+	switch {
+	case one.Leader:
+		return "leader"
+	case one.Voter:
+		return "voter"
+	}
+	return "joining"
+}
+
+func (s CLI) joinTokenCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "join-token server|agent", Short: "Create a new join token for machines", Args: shell.Between(1, 1),
+		Example: "  slipway rack join-token agent > join-agent.token\n  slipway rack join-token server --json",
+		Long: "Create a new join token for servers or agents and print it. It is shown only once. This revokes the\n" +
+			"old token. Machines that have joined are not affected.",
+		Run: func(ctx context.Context, args []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			token, err := rack.RotateJoinToken(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return s.Print(map[string]string{"role": args[0], "token": token}, func() error { return s.Println(token) })
+		},
+	})
+}
+
+func (s CLI) backupCommand() *cobra.Command {
+	var file string
+	c := s.NewCommand(shell.Command{
+		Use: "backup FILE", Short: "Back up the rack to a file", Args: shell.Between(1, 1),
+		Example: "  slipway rack backup rack.backup --passphrase-file key\n  slipway rack backup rack.backup < key",
+		Long: "Write an encrypted backup of the rack to a file: its apps, releases, environments, tokens and keys.\n" +
+			"Images and volumes are not included. The passphrase comes from standard input or a file; without it,\n" +
+			"nobody can use the backup. To create a rack from the backup, run slipwayd restore.",
+		Run: func(ctx context.Context, args []string) error { return s.backUpRack(ctx, args[0], file) },
+	})
+	c.Flags().StringVar(&file, "passphrase-file", "", "file with the passphrase")
+	return c
+}
+
+func (s CLI) backUpRack(ctx context.Context, path, passphraseFile string) error {
+	secret := ""
+	if passphraseFile == "" {
+		var err error
+		if secret, err = s.ReadSecret(ctx, "Passphrase: "); err != nil {
+			return err
+		}
+	} else {
+		b, err := os.ReadFile(passphraseFile)
+		if err != nil {
+			return shell.Usage("read the passphrase: %w", err)
+		}
+		secret = strings.TrimRight(string(b), "\r\n")
+	}
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var size int64
+	err = s.Step("Writing "+shell.OneLine(path), func() (string, error) {
+		size, err = durable.Write(path, func(w io.Writer) error { return rack.Backup(ctx, w, secret) })
+		return api.Bytes(size).String(), err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"file": path, "bytes": size}, func() error { return nil })
+}

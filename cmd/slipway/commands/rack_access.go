@@ -1,0 +1,106 @@
+package commands
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// accessRoles maps role names to those of the rack. It accepts the names that Convox uses too.
+func accessRoles() map[string]string {
+	return map[string]string{
+		"read": api.RoleViewer, "write": api.RoleDeployer,
+		api.RoleViewer: api.RoleViewer, api.RoleDeployer: api.RoleDeployer, api.RoleAdmin: api.RoleAdmin,
+	}
+}
+
+func (s CLI) accessCommand() *cobra.Command {
+	role, expires, hours := "", "12h", 0
+	c := s.NewCommand(shell.Command{
+		Use: "access", Short: "Create a RACK_URL for the convox CLI",
+		Long: "Create a token, and print it as RACK_URL for the convox CLI and other programs that use the rack\n" +
+			"API. The roles are admin, deployer and viewer, which Convox calls admin, write and read. To list and\n" +
+			"delete these tokens, use slipway tokens.",
+		Example: "  slipway rack access --role write\n  slipway rack access --role read --expires 90d",
+		Run: func(ctx context.Context, _ []string) error {
+			known, ok := accessRoles()[role]
+			if !ok {
+				return shell.Usage("--role must be admin, deployer or viewer; write and read work too")
+			}
+			life, err := shell.ParseLife(expires)
+			if err != nil {
+				return err
+			}
+			if hours > 0 {
+				life = time.Duration(hours) * time.Hour
+			}
+			return s.access(ctx, known, life)
+		},
+	})
+	c.Flags().StringVar(&role, "role", "", "admin, deployer or viewer")
+	c.Flags().StringVar(&expires, "expires", expires, "when it expires: 90d, 12h, never")
+	c.Flags().IntVar(&hours, "duration-in-hours", 0, "the same, in hours")
+	return c
+}
+
+func (s CLI) access(ctx context.Context, role string, life time.Duration) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	host, err := s.apiHost(ctx, rack)
+	if err != nil {
+		return err
+	}
+	random := make([]byte, 6)
+	_, _ = rand.Read(random) // documented to never fail
+	token, secret, err := rack.CreateToken(ctx,
+		client.NewToken{Name: "jwt-" + role + "-" + hex.EncodeToString(random), Role: role, Life: life})
+	if err != nil {
+		return err
+	}
+	at := url.URL{Scheme: "https", User: url.UserPassword("jwt", secret), Host: host}
+	return s.Print(map[string]any{"url": at.String(), "token": token}, func() error {
+		return s.Println("RACK_URL=" + at.String())
+	})
+}
+
+// apiHost returns the address of the HTTP API: the host that the CLI connects to, with the HTTPS port of that server.
+func (s CLI) apiHost(ctx context.Context, rack *client.Client) (string, error) {
+	servers, err := rack.Servers(ctx)
+	if err != nil {
+		return "", err
+	}
+	conf, err := s.LoadConfig()
+	if err != nil {
+		return "", err
+	}
+	_, target, err := s.ChooseRack(conf)
+	if err != nil {
+		return "", err
+	}
+	i := max(slices.IndexFunc(servers, func(one api.Server) bool { return one.Addr == target.Addr }), 0)
+	host, _, err := net.SplitHostPort(target.Addr)
+	if err != nil {
+		return "", fmt.Errorf("address %q of the rack: %w", target.Addr, err)
+	}
+	if len(servers) == 0 {
+		return "", api.Errorf(api.CodeUnavailable, "the rack reports no servers; try again in a moment")
+	}
+	_, port, err := net.SplitHostPort(servers[i].Registry)
+	if err != nil {
+		return "", fmt.Errorf("server %s does not report its HTTPS port: %w", servers[i].Called(), err)
+	}
+	return net.JoinHostPort(host, port), nil
+}

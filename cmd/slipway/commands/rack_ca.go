@@ -1,0 +1,192 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// rotateEvery is the polling interval while a certificate authority is being replaced.
+const rotateEvery = time.Second
+
+func (s CLI) caCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "ca", Short: "List the rack's certificate authorities", Example: "  slipway rack ca\n  slipway rack ca --json",
+		Long: "List the certificate authorities that the machines of the rack trust. During a replacement, this\n" +
+			"shows the old and the new one, and the machines that the next stage waits for.",
+		Run: func(ctx context.Context, _ []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			all, err := rack.Authorities(ctx)
+			if err != nil {
+				return err
+			}
+			return s.Print(all, func() error { return s.showAuthorities(all) })
+		},
+	})
+	c.AddCommand(s.rotateCommand())
+	return c
+}
+
+func (s CLI) rotateCommand() *cobra.Command {
+	var wait, force bool
+	c := s.NewCommand(shell.Command{
+		Use: "rotate", Short: "Replace the rack's certificate authority",
+		Example: "  slipway rack ca rotate --wait --reason \"yearly\"\n  slipway rack ca rotate --force",
+		Long: "Replace the authority that signs the certificates of machines. The rack keeps running. First all\n" +
+			"machines learn to trust the new authority, then they get certificates from it, then the old one is\n" +
+			"removed.\n" +
+			"The rack waits for machines that are off. --force continues without them and lists them; they have\n" +
+			"to join again. The old join tokens stop working; create new ones with: slipway rack join-token.",
+		Run: func(ctx context.Context, _ []string) error { return s.rotate(ctx, wait, force) },
+	})
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the old authority is removed")
+	c.Flags().BoolVar(&force, "force", false, "continue without the machines that the replacement waits for")
+	return c
+}
+
+func (s CLI) rotate(ctx context.Context, wait, force bool) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := rack.Authorities(ctx)
+	if err != nil {
+		return err
+	}
+	what, leave := "Adding a new authority", []string(nil)
+	if force {
+		if leave, err = s.machinesToSkip(ctx, rack); err != nil {
+			return err
+		}
+		what = "Continuing without " + strings.Join(leave, ", ")
+	}
+	if begun := len(all) > 1; !begun || !wait || force { // otherwise, wait for what an earlier command has begun
+		err = s.Step(what, func() (string, error) {
+			all, err = rack.RotateAuthority(ctx, leave...)
+			return "", err
+		})
+	}
+	if err == nil && wait {
+		all, err = s.awaitRotation(ctx, rack)
+	}
+	if err != nil {
+		return err
+	}
+	return s.Print(all, func() error { return s.showAuthorities(all) })
+}
+
+// machinesToSkip returns the machines that the replacement waits for, and prints that they will be left behind.
+func (s CLI) machinesToSkip(ctx context.Context, rack *client.Client) (machines []string, err error) {
+	all, err := rack.Authorities(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range pendingMachines(all) {
+		s.Say("left behind, has to join again: %s", shell.OneLine(l.String()))
+		machines = append(machines, l.Machine)
+	}
+	if len(machines) == 0 {
+		return nil, api.Errorf(api.CodeConflict,
+			"the rack is not waiting for any machine, so there is nothing to force; see: slipway rack ca")
+	}
+	return machines, nil
+}
+
+// pendingMachines returns the machines that the next stage waits for.
+func pendingMachines(all []api.Authority) (out []api.Laggard) {
+	for _, a := range all {
+		for _, l := range a.Behind {
+			if l.Waited {
+				out = append(out, l)
+			}
+		}
+	}
+	return out
+}
+
+// awaitRotation waits until only one authority is left, and prints what it waits for whenever that changes.
+func (s CLI) awaitRotation(ctx context.Context, rack *client.Client) ([]api.Authority, error) {
+	tick := time.NewTicker(rotateEvery)
+	defer tick.Stop()
+	told := ""
+	for {
+		all, err := rack.Authorities(ctx)
+		if err != nil || len(all) < 2 {
+			return all, err
+		}
+		if now := rotationStatus(all); now != told {
+			s.Say("%s", shell.OneLine(now))
+			told = now
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+// rotationStatus describes what the replacement waits for.
+func rotationStatus(all []api.Authority) string {
+	behind := pendingMachines(all)
+	for _, a := range all {
+		switch {
+		case a.Stage == api.AuthorityAdded && len(behind) > 0:
+			return fmt.Sprintf("waiting until all machines trust the new authority: %s", behindText(behind))
+		case a.Stage == api.AuthorityLeaving && len(behind) > 0:
+			return fmt.Sprintf("waiting until all machines have a certificate from the new authority: %s", behindText(behind))
+		}
+	}
+	return "waiting for the last stage to end"
+}
+
+// behindMax is how many machines one line lists.
+const behindMax = 3
+
+func behindText(behind []api.Laggard) string {
+	var names []string
+	for _, l := range behind[:min(len(behind), behindMax)] {
+		names = append(names, l.String())
+	}
+	text := strings.Join(names, "; ")
+	if more := len(behind) - behindMax; more > 0 {
+		text += fmt.Sprintf("; and %d more", more)
+	}
+	return text
+}
+
+func (s CLI) showAuthorities(all []api.Authority) error {
+	var rows, machines [][]string
+	for _, a := range all {
+		since := a.Since
+		if since.IsZero() {
+			since = a.Created
+		}
+		rows = append(rows, []string{a.Fingerprint[:min(len(a.Fingerprint), 12)], string(a.Stage), s.Ago(since),
+			a.Until.UTC().Format(time.DateOnly)})
+		for _, l := range a.Behind {
+			state := "waited for"
+			if !l.Waited {
+				state = "left behind"
+			}
+			machines = append(machines, []string{l.Machine, l.Name, state, l.Why})
+		}
+	}
+	if err := s.Table([]string{"AUTHORITY", "STAGE", "SINCE", "UNTIL"}, rows); err != nil || len(machines) == 0 {
+		return err
+	}
+	if _, err := fmt.Fprintln(s.Out); err != nil {
+		return err
+	}
+	return s.Table([]string{"MACHINE", "NAME", "STATE", "WHY"}, machines)
+}

@@ -1,0 +1,109 @@
+package commands
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// rackLogsCommand is `events --all` with the flags of `logs`, and what the rack itself logs.
+func (s CLI) rackLogsCommand() *cobra.Command {
+	since, follow, noFollow, filter, only := 2*time.Minute, true, false, "", false
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
+		Use: "logs", Short: "Print and follow the events of the rack, and what it logs",
+		Long: "Print the recent events of the rack, and follow new ones: who did what and why, and what the rack\n" +
+			"did. Admins also see what the servers, agents and routers log. For the output of apps, use: slipway logs\n\n" +
+			"With --json, there are only events, or only lines with --lines.",
+		Example: "  slipway rack logs\n  slipway rack logs --since 30m --no-follow\n  slipway rack logs --lines --filter level=ERROR",
+		Run: func(ctx context.Context, _ []string) error {
+			switch {
+			case noFollow && c.Flags().Changed("follow"):
+				return shell.Usage("use either --follow or --no-follow")
+			case since <= 0:
+				return shell.Usage("--since takes a time such as 1h, got %s", since)
+			}
+			return s.rackLogs(ctx, client.EventQuery{Since: s.Now().Add(-since), Past: noFollow || !follow},
+				filter, only)
+		},
+	})
+	c.Flags().StringVar(&filter, "filter", "", "only lines that contain this text")
+	c.Flags().BoolVar(&only, "lines", false, "only what the servers, agents and routers log, no events")
+	c.Flags().DurationVar(&since, "since", since, "how far back to start")
+	c.Flags().BoolVarP(&follow, "follow", "f", follow, "follow new events")
+	c.Flags().BoolVar(&noFollow, "no-follow", false, "do not follow new events")
+	return c
+}
+
+// rackLogs prints what the servers, agents and routers log, and the events between these lines. With only, there are no
+// events. As JSON, there are either lines or events, so that all objects are alike.
+func (s CLI) rackLogs(ctx context.Context, events client.EventQuery, filter string, only bool) error {
+	if s.JSON && !only {
+		return s.events(ctx, events, filter)
+	}
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	q := api.LogQuery{Since: events.Since, Filter: filter, Follow: !events.Past, Previous: true}
+	if only {
+		return rack.Logs(ctx, q, func(lines []api.LogLine) error { return s.printLines(lines, false) })
+	}
+	var mu sync.Mutex // printing
+	var past []api.Event
+	show := func(lines []api.LogLine) error {
+		mu.Lock()
+		defer mu.Unlock()
+		for i := range lines {
+			for len(past) > 0 && past[0].At.Before(lines[i].At) {
+				if err := s.printEvent(&past[0], filter); err != nil {
+					return err
+				}
+				past = past[1:]
+			}
+			if err := s.printLines(lines[i:i+1], false); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if events.Past {
+		err := rack.Events(ctx, events, func(e api.Event) error {
+			past = append(past, e)
+			return nil
+		})
+		if err == nil {
+			err = eventsOnly(rack.Logs(ctx, q, show))
+		}
+		for i := 0; i < len(past) && err == nil; i++ {
+			err = s.printEvent(&past[i], filter)
+		}
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return eventsOnly(rack.Logs(ctx, q, show)) })
+	group.Go(func() error {
+		return rack.Events(ctx, events, func(e api.Event) error {
+			mu.Lock()
+			defer mu.Unlock()
+			return s.printEvent(&e, filter)
+		})
+	})
+	return group.Wait()
+}
+
+// eventsOnly drops the error of those who may not see the lines, and of older racks, which have none. They get the
+// events.
+func eventsOnly(err error) error {
+	if code := api.CodeOf(err); code == api.CodeInvalid || code == api.CodeDenied {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,363 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/dotenv"
+	"slipway/cmd/slipway/shell"
+	"slipway/manifest"
+)
+
+// sharedResourcesCommand returns the command `slipway rack resources`.
+func (s CLI) sharedResourcesCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listShared(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "resources", Short: "Manage databases and caches that apps share", Run: list,
+		Long: "List the resources that apps share, and the apps that use them. Each one is an app of its own with a\n" +
+			"single resource: use `slipway resources -a NAME` for its console, backups, export and import.",
+		Example: "  slipway rack resources\n  slipway rack resources create postgres --name main storage=20\n  slipway rack resources link main -a shop --promote",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List shared resources", Long: "List the resources that apps share.",
+			Example: "  slipway rack resources list", Run: list}),
+		s.createSharedCommand(), s.linkSharedCommand(), s.unlinkSharedCommand(),
+		s.proxySharedCommand(), s.deleteSharedCommand(),
+		s.NewCommand(shell.Command{
+			Use: "info RESOURCE", Names: shell.SharedNames, Short: "Describe a shared resource",
+			Args: shell.Between(1, 1), Run: s.describeShared,
+			Long:    "Show the image, options and node of a shared resource, and the apps that use it.",
+			Example: "  slipway rack resources info main",
+		}),
+		s.NewCommand(shell.Command{
+			Use: "url RESOURCE", Names: shell.SharedNames, Short: "Print the URL of a shared resource",
+			Args:    shell.Between(1, 1),
+			Long:    "Print the URL of a shared resource, with its password. It works in every app of the rack.",
+			Example: "  slipway rack resources url main",
+			Run: s.withShared(func(_ context.Context, _ *client.Client, r api.ResourceInfo) error {
+				if r.URL == "" {
+					return api.Errorf(api.CodeDenied, "resource %s is %s, and you may not see its URL", r.Name, r.Status)
+				}
+				return s.Println(r.URL)
+			}),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "update RESOURCE OPTION=VALUE...", Names: shell.SharedNames, Short: "Change options of a shared resource",
+			Args: shell.Between(2, -1), Run: s.updateShared,
+			Long: "Change options of a shared resource, and deploy it. The resource restarts and keeps its data. An\n" +
+				"option without a value goes back to its default.",
+			Example: "  slipway rack resources update main mem=512\n  slipway rack resources update main mem=",
+		}),
+		s.NewCommand(shell.Command{
+			Use: "types", Short: "List the types of resources", Args: shell.Between(0, 0), Run: s.listTypes,
+			Long: "List the types of resources that the rack runs.", Example: "  slipway rack resources types",
+		}),
+		s.NewCommand(shell.Command{
+			Use: "options TYPE", Short: "List the options of a type of resource", Args: shell.Between(1, 1), Run: s.listOptions,
+			Long:    "List the options of a type of resource, for this command and for manifests.",
+			Example: "  slipway rack resources options postgres",
+		}),
+	)
+	return c
+}
+
+// withShared returns the Run function of a command for one shared resource.
+func (s CLI) withShared(
+	run func(context.Context, *client.Client, api.ResourceInfo) error,
+) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		rack, err := s.Connect(ctx)
+		if err != nil {
+			return err
+		}
+		r, err := rack.SharedResource(ctx, api.AppName(args[0]))
+		if err != nil {
+			return err
+		}
+		return run(ctx, rack, r)
+	}
+}
+
+func (s CLI) listShared(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	resources, err := rack.SharedResources(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(resources, func() error {
+		var rows [][]string
+		for _, r := range resources {
+			rows = append(rows, []string{string(r.Name), r.Type, r.Status, r.Node, commas(r.Apps), r.Waiting})
+		}
+		return s.Table([]string{"RESOURCE", "TYPE", "STATUS", "NODE", "USED BY", ""}, rows)
+	})
+}
+
+func commas(apps []api.AppName) string {
+	names := make([]string, 0, len(apps))
+	for _, app := range apps {
+		names = append(names, string(app))
+	}
+	return strings.Join(names, ", ")
+}
+
+// options parses arguments of the form OPTION=VALUE.
+func options(args []string) (map[string]string, error) {
+	out := map[string]string{}
+	for _, arg := range args {
+		if !dotenv.Set(out, arg) {
+			return nil, shell.Usage("%q is not of the form OPTION=VALUE, as in storage=20", arg)
+		}
+	}
+	return out, nil
+}
+
+func (s CLI) createSharedCommand() *cobra.Command {
+	name, wait := "", true
+	c := s.NewCommand(shell.Command{
+		Use: "create TYPE [OPTION=VALUE...]", Short: "Create a resource that apps can share", Args: shell.Between(1, -1),
+		Long: "Create a resource that apps can share, and wait until it runs. This also creates an app with the\n" +
+			"same name. `slipway rack resources types` lists the types.",
+		Example: "  slipway rack resources create postgres --name main storage=20\n  slipway rack resources create redis",
+		Run: func(ctx context.Context, args []string) error {
+			given, err := options(args[1:])
+			if err != nil {
+				return err
+			}
+			app := api.AppName(cmp.Or(name, args[0]))
+			text, err := manifest.Alone(api.ResourceName(app), args[0], given)
+			if err != nil {
+				return shell.Usage("%w", err)
+			}
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			var b api.BuildInfo
+			err = s.Step("Creating "+string(app), func() (string, error) {
+				b, err = rack.CreateShared(ctx, app, text)
+				return "", err
+			})
+			if err != nil || !wait {
+				return err
+			}
+			if err := s.awaitShared(ctx, rack, app, b); err != nil {
+				if ctx.Err() != nil {
+					return err
+				}
+				return fmt.Errorf("%w; to start again, first run: slipway rack resources delete %s", err, app)
+			}
+			return s.describeShared(ctx, []string{string(app)})
+		},
+	})
+	c.Flags().StringVarP(&name, "name", "n", "", "name of the resource (default: its type)")
+	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until it runs")
+	return c
+}
+
+// awaitShared follows the build and the deployment of a shared resource.
+func (s CLI) awaitShared(ctx context.Context, rack *client.Client, app api.AppName, b api.BuildInfo) error {
+	if s.JSON { // standard output gets one document: the resource
+		out := s.Out
+		s.JSON, s.Out = false, s.Err
+		defer func() { s.JSON, s.Out = true, out }()
+	}
+	b, err := s.followBuild(ctx, rack, app, b)
+	if err != nil {
+		return err
+	}
+	return s.WatchDeployment(ctx, rack, app, string(b.Deployment), false)
+}
+
+func (s CLI) describeShared(ctx context.Context, args []string) error {
+	return s.withShared(func(ctx context.Context, rack *client.Client, r api.ResourceInfo) error {
+		var lines []string
+		// no release before the first build has ended
+		if release, err := rack.Release(ctx, api.AppName(args[0]), ""); err == nil {
+			_, given, err := manifest.Lone(release.Manifest)
+			if err != nil {
+				return err
+			}
+			for _, name := range slices.Sorted(maps.Keys(given)) {
+				lines = append(lines, name+"="+given[name])
+			}
+		}
+		return s.Print(r, func() error {
+			return s.PrintFields("Name", string(r.Name), "Type", r.Type, "Status", r.Status, "Waits for", r.Waiting, "Options",
+				strings.Join(lines, "\n"), "Image", r.Image,
+				"Process", string(r.Process), "Node", r.Node, "URL", r.URL, "Used by", commas(r.Apps),
+				"Backup", s.backupLine(r.Backup))
+		})
+	})(ctx, args)
+}
+
+func (s CLI) updateShared(ctx context.Context, args []string) error {
+	changes, err := options(args[1:])
+	if err != nil {
+		return err
+	}
+	return s.withShared(func(ctx context.Context, rack *client.Client, _ api.ResourceInfo) error {
+		app := api.AppName(args[0])
+		release, err := rack.Release(ctx, app, "")
+		if err != nil {
+			return err
+		}
+		r, given, err := manifest.Lone(release.Manifest)
+		if err != nil {
+			return err
+		}
+		maps.Copy(given, changes)
+		text, err := manifest.Alone(r.Name, r.Type, given)
+		if err != nil {
+			return shell.Usage("%w", err)
+		}
+		var b api.BuildInfo
+		err = s.Step("Updating "+string(app), func() (string, error) {
+			b, err = rack.ChangeShared(ctx, app, text)
+			return "", err
+		})
+		if err != nil {
+			return err
+		}
+		if err := s.awaitShared(ctx, rack, app, b); err != nil {
+			return err
+		}
+		return s.describeShared(ctx, args)
+	})(ctx, args)
+}
+
+func (s CLI) linkSharedCommand() *cobra.Command {
+	f, as := envFlags{release: new(string)}, ""
+	c := s.NewCommand(shell.Command{
+		Use: "link RESOURCE", Names: shell.SharedNames, Short: "Give an app the URL of a shared resource",
+		Args: shell.Between(1, 1),
+		Long: "Add the URL of a shared resource to the environment of an app, as RESOURCE_URL. This creates a new\n" +
+			"release, which takes effect when you promote it. Services get the URL if the manifest lists the\n" +
+			"variable under environment, or the name under resources. In that case, the rack starts no separate\n" +
+			"resource for the app.",
+		Example: "  slipway rack resources link main -a shop --promote\n  slipway rack resources link main -a shop --as database",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			change, err := rack.Link(ctx, api.AppName(args[0]), app, as)
+			if err != nil {
+				return err
+			}
+			return s.changeEnv(ctx, "Setting "+strings.Join(slices.Collect(maps.Keys(change.Set)), ", ")+
+				" of "+string(app), change, f)
+		},
+	})
+	f.add(c)
+	c.Flags().StringVar(&as, "as", "", "name the variable NAME_URL instead")
+	return c
+}
+
+func (s CLI) unlinkSharedCommand() *cobra.Command {
+	f := envFlags{release: new(string)}
+	c := s.NewCommand(shell.Command{
+		Use: "unlink RESOURCE", Names: shell.SharedNames, Short: "Remove the URL of a shared resource from an app",
+		Args: shell.Between(1, 1),
+		Long: "Remove the URL of a shared resource from the environment of an app, whatever the variable is called.\n" +
+			"This creates a new release, which takes effect when you promote it.",
+		Example: "  slipway rack resources unlink main -a shop --promote",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			change, err := rack.Unlink(ctx, api.AppName(args[0]), app)
+			if err != nil {
+				return err
+			}
+			return s.changeEnv(ctx, "Unsetting "+strings.Join(change.Unset, ", ")+" of "+string(app), change, f)
+		},
+	})
+	f.add(c)
+	return c
+}
+
+func (s CLI) proxySharedCommand() *cobra.Command {
+	local := 0
+	c := s.NewCommand(shell.Command{
+		Use: "proxy RESOURCE", Names: shell.SharedNames, Short: "Forward a local port to a shared resource",
+		Args:    shell.Between(1, 1),
+		Long:    "Forward a local port to a shared resource, until you press Ctrl-C.",
+		Example: "  slipway rack resources proxy main --port 15432",
+		Run: func(ctx context.Context, args []string) error {
+			return s.withShared(func(ctx context.Context, _ *client.Client, r api.ResourceInfo) error {
+				if r.Service == "" {
+					return api.Errorf(api.CodeUnavailable, "resource %s is %s; see: slipway rack resources info %s",
+						r.Name, r.Status, args[0])
+				}
+				return s.proxy(ctx,
+					[]string{strconv.Itoa(cmp.Or(local, r.Port)) + ":" + string(r.Service) + "." + args[0] +
+						":" + strconv.Itoa(r.Port)})
+			})(ctx, args)
+		},
+	})
+	c.Flags().IntVarP(&local, "port", "p", 0, "local port (default: the port of the resource)")
+	return c
+}
+
+func (s CLI) deleteSharedCommand() *cobra.Command {
+	f := deleteFlags{}
+	c := s.NewCommand(shell.Command{
+		Use: "delete RESOURCE", Names: shell.SharedNames, Short: "Delete a shared resource with its data",
+		Args: shell.Between(1, 1),
+		Long: "Delete a shared resource with its data. You cannot delete it while an app uses it. You can restore\n" +
+			"it for 24 hours: slipway apps undelete.",
+		Example: "  slipway rack resources delete main --yes",
+		Run: func(ctx context.Context, args []string) error {
+			return s.withShared(func(ctx context.Context, _ *client.Client, r api.ResourceInfo) error {
+				if len(r.Apps) > 0 { // check before asking; the rack checks again
+					return api.Errorf(api.CodeConflict,
+						"resource %s is used by %s; unlink it first: slipway rack resources unlink %s --promote -a %s", args[0],
+						commas(r.Apps), args[0], r.Apps[0])
+				}
+				return s.deleteApp(ctx, api.AppName(args[0]), f)
+			})(ctx, args)
+		},
+	})
+	c.Flags().BoolVarP(&f.wait, "wait", "w", true, "wait until it is deleted")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+func (s CLI) listTypes(context.Context, []string) error {
+	types := manifest.Types()
+	return s.Print(types, func() error {
+		var rows [][]string
+		for _, t := range types {
+			rows = append(rows, []string{t.Name})
+		}
+		return s.Table([]string{"TYPE"}, rows)
+	})
+}
+
+func (s CLI) listOptions(_ context.Context, args []string) error {
+	t, err := manifest.TypeOf(args[0])
+	if err != nil {
+		return shell.Usage("%w", err)
+	}
+	return s.Print(t.Options, func() error {
+		var rows [][]string
+		for _, o := range t.Options {
+			rows = append(rows, []string{o.Name, o.Default, o.Description})
+		}
+		return s.Table([]string{"OPTION", "DEFAULT", "MEANING"}, rows)
+	})
+}

@@ -1,0 +1,217 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/dotenv"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) releasesCommand() *cobra.Command {
+	limit := 0
+	list := func(ctx context.Context, _ []string) error { return s.listReleases(ctx, limit) }
+	c := s.NewCommand(shell.Command{
+		Use: "releases", Short: "List and compare releases, and roll back", Run: list,
+		Long:    "List the releases of an app, newest first.",
+		Example: "  slipway releases\n  slipway releases rollback v3\n  slipway releases diff",
+	})
+	c.PersistentFlags().IntVarP(&limit, "limit", "l", 20, "how many to list; 0 lists all")
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List releases", Long: "List the releases of an app, newest first.",
+			Example: "  slipway releases list", Run: list}),
+		s.releaseInfoCommand(),
+		s.NewCommand(shell.Command{
+			Use: "manifest [RELEASE]", Names: shell.ReleaseNames, Short: "Print the manifest of a release",
+			Example: "  slipway releases manifest v3",
+			Long:    "Print the manifest of a release as it was in the source (default: the newest release).",
+			Args:    shell.Between(0, 1),
+			Run:     func(ctx context.Context, args []string) error { return s.releaseManifest(ctx, shell.First(args)) },
+		}),
+		s.newPromoteCommand(),
+		s.rollbackCommand(),
+		s.createFromCommand(),
+		s.diffCommand(),
+	)
+	return c
+}
+
+func (s CLI) listReleases(ctx context.Context, limit int) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	releases, err := rack.Releases(ctx, app)
+	if err != nil {
+		return err
+	}
+	releases = shell.Newest(releases, limit)
+	return s.Print(releases, func() error {
+		var rows [][]string
+		for _, r := range releases {
+			rows = append(rows, []string{
+				string(r.ID), fmt.Sprintf("v%d", r.Number), r.Status, string(r.Build), s.Ago(r.Created), r.Author, r.Description,
+			})
+		}
+		return s.Table([]string{"ID", "VERSION", "STATUS", "BUILD", "CREATED", "AUTHOR", "DESCRIPTION"}, rows)
+	})
+}
+
+func (s CLI) releaseInfoCommand() *cobra.Command {
+	reveal := false
+	c := s.NewCommand(shell.Command{
+		Use: "info [RELEASE]", Names: shell.ReleaseNames, Short: "Describe a release", Args: shell.Between(0, 1),
+		Example: "  slipway releases info v3\n  slipway releases info --reveal",
+		Long:    "Describe a release, by ID or number (default: the newest).",
+		Run:     func(ctx context.Context, args []string) error { return s.releaseInfo(ctx, shell.First(args), reveal) },
+	})
+	c.Flags().BoolVar(&reveal, "reveal", false, "show the values of the environment")
+	return c
+}
+
+// revealed is a release with the values of its environment variables.
+type revealed struct {
+	api.ReleaseInfo
+	Values map[string]string `json:"values"`
+}
+
+func (s CLI) releaseInfo(ctx context.Context, id string, reveal bool) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := rack.Release(ctx, app, id)
+	if err != nil {
+		return err
+	}
+	doc, env := any(r), strings.Join(r.EnvNames, " ")
+	if reveal {
+		values, _, err := rack.Env(ctx, app, string(r.ID))
+		if err != nil {
+			return err
+		}
+		doc, env = revealed{r, values}, dotenv.Format(values)
+	}
+	return s.Print(doc, func() error {
+		return s.PrintFields("Id", string(r.ID), "Version", fmt.Sprintf("v%d", r.Number), "Status", r.Status,
+			"Build", string(r.Build),
+			"Created", s.Ago(r.Created), "Author", r.Author, "Description", r.Description, "Env", env)
+	})
+}
+
+func (s CLI) releaseManifest(ctx context.Context, id string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := rack.Release(ctx, app, id)
+	if err != nil {
+		return err
+	}
+	doc := map[string]any{"id": r.ID, "manifest": r.Manifest}
+	return s.Print(doc, func() error { return s.Println(strings.TrimSuffix(shell.Clean(r.Manifest), "\n")) })
+}
+
+func (s CLI) rollbackCommand() *cobra.Command {
+	p := PromoteFlags{}
+	c := s.NewCommand(shell.Command{
+		Use: "rollback RELEASE", Names: shell.ReleaseNames, Short: "Roll back to an earlier release",
+		Long: "Create a new release with the build and environment of an earlier one, and deploy it. The releases\n" +
+			"in between are kept.",
+		Example: "  slipway releases rollback v3", Args: shell.Between(1, 1),
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			var d api.Deployment
+			err = s.Step("Rolling back to "+args[0], func() (string, error) {
+				d, err = rack.Rollback(ctx, app, args[0])
+				return string(d.Release), err
+			})
+			if err != nil {
+				return err
+			}
+			return s.afterPromotion(ctx, rack, app, d, p)
+		},
+	})
+	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
+	return c
+}
+
+func (s CLI) diffCommand() *cobra.Command {
+	reveal := false
+	c := s.NewCommand(shell.Command{
+		Use: "diff [FROM] [TO]", Names: shell.ReleaseNames, Short: "Compare two releases",
+		Long: "Show the differences between two releases. Without arguments, show what promoting the newest one\n" +
+			"would change. With one argument, compare that release with the newest.",
+		Example: "  slipway releases diff\n  slipway releases diff v3 v5 --reveal", Args: shell.Between(0, 2),
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			to := ""
+			if len(args) > 1 {
+				to = args[1]
+			}
+			d, err := rack.DiffReleases(ctx, app, shell.First(args), to, reveal)
+			if err != nil {
+				return err
+			}
+			return s.Print(d, func() error { return s.printDiff(d) })
+		},
+	})
+	c.Flags().BoolVar(&reveal, "reveal", false, "show the values of the environment")
+	return c
+}
+
+// mark returns the symbol for a change.
+func mark(change string) string {
+	switch change {
+	case "add":
+		return "+"
+	case "remove":
+		return "-"
+	}
+	return "~"
+}
+
+func (s CLI) printDiff(d api.ReleaseDiff) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s -> %s\n", cmp.Or(string(d.From), "nothing"), d.To)
+	if d.Builds[0] != d.Builds[1] {
+		fmt.Fprintf(&b, "build %s -> %s\n", cmp.Or(string(d.Builds[0]), "none"), d.Builds[1])
+	}
+	for _, e := range d.Env {
+		fmt.Fprintf(&b, "%s env %s%s\n", mark(e.Change), e.Name, values(e))
+	}
+	for _, service := range d.Services {
+		fmt.Fprintf(&b, "%s service %s\n", mark(service.Change), service.Service)
+		for _, f := range service.Fields {
+			fmt.Fprintf(&b, "    %s %s%s\n", mark(f.Change), f.Name, values(f))
+		}
+	}
+	if d.Manifest != "" {
+		fmt.Fprintf(&b, "manifest\n%s", d.Manifest)
+	}
+	return s.Println(strings.TrimSuffix(shell.Clean(b.String()), "\n"))
+}
+
+// values formats the old and new value of a change, if they are known.
+func values(d api.ValueDiff) string {
+	switch {
+	case d.From == "" && d.To == "":
+		return ""
+	case d.Change == "add":
+		return ": " + d.To
+	case d.Change == "remove":
+		return ": " + d.From
+	}
+	return fmt.Sprintf(": %s -> %s", d.From, d.To)
+}

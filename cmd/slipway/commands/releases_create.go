@@ -1,0 +1,84 @@
+package commands
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// releaseSources are the releases that a new release takes its build and its environment from; "" is the newest one.
+type releaseSources struct {
+	build, env             string
+	activeBuild, activeEnv bool
+}
+
+func (s CLI) createFromCommand() *cobra.Command {
+	p, f := releaseSources{}, envFlags{}
+	c := s.NewCommand(shell.Command{
+		Use: "create-from", Short: "Create a release from the build of one release and the environment of another",
+		Long: "Create a release with the build of one release and the environment of another. If you name only one\n" +
+			"of them, the other is that of the newest release.",
+		Example: "  slipway releases create-from --build-from v3 --promote\n  slipway releases create-from --use-active-release-build --env-from v5",
+		Run: func(ctx context.Context, _ []string) error {
+			change, err := s.combine(ctx, p)
+			if err != nil {
+				return err
+			}
+			return s.changeEnv(ctx, "Creating release", change, f)
+		},
+	})
+	f.add(c)
+	c.Flags().StringVar(&p.build, "build-from", "", "use the build of this release")
+	c.Flags().StringVar(&p.env, "env-from", "", "use the environment of this release")
+	c.Flags().BoolVar(&p.activeBuild, "use-active-release-build", false, "use the build of the active release")
+	c.Flags().BoolVar(&p.activeEnv, "use-active-release-env", false, "use the environment of the active release")
+	return c
+}
+
+// combine looks up the build and the environment for a new release.
+func (s CLI) combine(ctx context.Context, p releaseSources) (change client.EnvChange, err error) {
+	switch {
+	case p.activeBuild && p.build != "", p.activeEnv && p.env != "":
+		return change, shell.Usage("use the active release or name another one, not both")
+	case p == releaseSources{}:
+		return change, shell.Usage("name a release: --build-from RELEASE or --env-from RELEASE")
+	}
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return change, err
+	}
+	if p.activeBuild || p.activeEnv {
+		info, err := rack.App(ctx, app)
+		if err != nil {
+			return change, err
+		}
+		if info.Release == "" {
+			return change, api.Errorf(api.CodeConflict, "app %q has no active release; promote one: slipway promote -a %s", app,
+				app)
+		}
+		if p.activeBuild {
+			p.build = string(info.Release)
+		}
+		if p.activeEnv {
+			p.env = string(info.Release)
+		}
+	}
+	if p.build != "" {
+		r, err := rack.Release(ctx, app, p.build)
+		if err != nil {
+			return change, err
+		}
+		if change.Build = r.Build; r.Build == "" {
+			return change, api.Errorf(api.CodeConflict, "release %s of app %q has no build", r.ID, app)
+		}
+	}
+	if p.env != "" {
+		change.Set, _, err = rack.Env(ctx, app, p.env)
+		change.Replace = true
+	}
+	return change, err
+}

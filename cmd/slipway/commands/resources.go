@@ -1,0 +1,255 @@
+package commands
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) resourcesCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listResources(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "resources", Short: "Manage the databases and caches of an app", Run: list,
+		Long: "List the resources of the active release, and those that are no longer in the manifest but still\n" +
+			"have data. The rack runs postgres, postgis, mysql, mariadb, redis, valkey and memcached.",
+		Example: "  slipway resources -a shop\n  slipway resources export database -f shop.sql",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "list", Short: "List resources", Long: "List the resources of the active release.",
+			Example: "  slipway resources list", Run: list,
+		}),
+		s.NewCommand(shell.Command{
+			Use: "info RESOURCE", Short: "Describe a resource", Args: shell.Between(1, 1),
+			Long: "Show the image and the node of a resource, why it does not run, how much disk, memory and\n" +
+				"connections it uses, and the result of its last backup.",
+			Example: "  slipway resources info database",
+			Run:     s.withResource(s.describeResource),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "url RESOURCE", Short: "Print the URL of a resource", Args: shell.Between(1, 1),
+			Long:    "Print the URL that services get, with its password. It works inside the rack.",
+			Example: "  slipway resources url database",
+			Run: s.withResource(func(_ context.Context, _ *client.Client, _ api.AppName, r api.ResourceInfo) error {
+				if r.URL == "" {
+					return api.Errorf(api.CodeDenied, "resource %s is %s, and you may not see its URL", r.Name, r.Status)
+				}
+				return s.Println(r.URL)
+			}),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "console RESOURCE", Short: "Open a database console", Args: shell.Between(1, 1),
+			Long:    "Open the client of a database or cache: psql, mysql or redis-cli.",
+			Example: "  slipway resources console database",
+			Run:     s.withResource(s.enterResource),
+		}),
+		s.exportResourceCommand(), s.importResourceCommand(), s.copyResourceCommand(), s.moveResourceCommand(),
+		s.proxyResourceCommand(),
+		s.deleteResourceCommand(), s.backupResourceCommand(), s.backupsCommand(), s.restoreResourceCommand(),
+	)
+	return c
+}
+
+func (s CLI) listResources(ctx context.Context) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	resources, err := rack.Resources(ctx, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(resources, func() error {
+		var rows [][]string
+		for _, r := range resources {
+			rows = append(rows, []string{string(r.Name), r.Type, r.Status, r.Node, shell.OneLine(r.Waiting)})
+		}
+		return s.Table([]string{"RESOURCE", "TYPE", "STATUS", "NODE", "WAITS FOR"}, rows)
+	})
+}
+
+// withResource returns the Run function of a command for one resource.
+func (s CLI) withResource(
+	run func(context.Context, *client.Client, api.AppName, api.ResourceInfo) error,
+) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		rack, app, err := s.Open(ctx)
+		if err != nil {
+			return err
+		}
+		r, err := rack.Resource(ctx, app, api.ResourceName(args[0]))
+		if err != nil {
+			return err
+		}
+		return run(ctx, rack, app, r)
+	}
+}
+
+func (s CLI) describeResource(
+	ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo,
+) (err error) {
+	if r.Usage, err = rack.Usage(ctx, app, r); err != nil {
+		return err
+	}
+	return s.Print(r, func() error {
+		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "Status", r.Status, "Waits for",
+			r.Waiting, "Image", r.Image,
+			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL, "Backup", s.backupLine(r.Backup)},
+			usageLines(r.Usage)...)...)
+	})
+}
+
+// usageLines formats what a resource uses, as names and values.
+func usageLines(u *api.ResourceUsage) []string {
+	if u == nil {
+		return nil
+	}
+	part := func(n, of api.Bytes, word string) string {
+		switch {
+		case n == 0:
+			return ""
+		case of == 0:
+			return n.String()
+		}
+		return fmt.Sprintf("%s of %s%s", n, of, word)
+	}
+	connections := ""
+	if u.ConnectionsMax > 0 {
+		connections = fmt.Sprintf("%d of %d", u.Connections, u.ConnectionsMax)
+	}
+	return []string{"Disk", part(u.Disk, u.DiskReserved, " reserved"), "Memory", part(u.Memory, u.MemoryMax, ""),
+		"Connections", connections, "Not known", u.Problem}
+}
+
+func (s CLI) enterResource(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+	if r.Process == "" && r.Client == "" || len(r.Console) == 0 {
+		return api.Errorf(api.CodeUnavailable, "resource %s is %s and has no console; see: slipway resources info %s -a %s",
+			r.Name, r.Status, r.Name, app)
+	}
+	c := s.Console()
+	return s.AttachStreams(ctx, c, func(ctx context.Context, streams client.Streams) (int, error) {
+		return rack.Exec(ctx, app,
+			client.Exec{Process: r.Process, Service: r.Client, Command: r.Console, TTY: c.TTY, Size: c.Size}, streams)
+	})
+}
+
+func (s CLI) exportResourceCommand() *cobra.Command {
+	file := ""
+	c := s.NewCommand(shell.Command{
+		Use: "export RESOURCE", Short: "Export a database to a file", Args: shell.Between(1, 1),
+		Long: "Write a dump of a database to a file or to standard output: SQL for postgres, mysql and mariadb, an\n" +
+			"RDB file for redis and valkey. No incomplete file is left behind.",
+		Example: "  slipway resources export database -f shop.sql\n  slipway resources export database > shop.sql",
+	})
+	c.Flags().StringVarP(&file, "file", "f", "", "file to write (default: standard output)")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := s.CheckOutput(file); err != nil {
+			return err
+		}
+		return s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+			write := func(w io.Writer) error { return rack.Export(ctx, app, r.Name, w) }
+			return s.WriteOutput(file, write, map[string]any{"resource": r.Name})
+		})(cmd.Context(), args)
+	}
+	return c
+}
+
+func (s CLI) importResourceCommand() *cobra.Command {
+	file := ""
+	c := s.NewCommand(shell.Command{
+		Use: "import RESOURCE", Short: "Import a dump into a database", Args: shell.Between(1, 1),
+		Long: "Import a dump into a database: SQL, compressed with gzip or not, or for postgres the output of\n" +
+			"`pg_dump -Fc`. The import starts when the whole dump has arrived; a dump without its end is refused.\n" +
+			"If the import fails, the database keeps the data it had before.",
+		Example: "  slipway resources import database -f shop.sql\n  slipway resources import database < shop.sql.gz",
+	})
+	c.Flags().StringVarP(&file, "file", "f", "", "file to read (default: standard input)")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		in := s.In
+		switch {
+		case file != "":
+			f, err := os.Open(file)
+			if err != nil {
+				return fmt.Errorf("read the dump: %w", err)
+			}
+			defer f.Close()
+			in = f
+		case shell.Terminal(s.In) != nil:
+			return shell.Usage("standard input is a terminal; name a file with -f")
+		}
+		return s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+			return s.Step("Importing into "+string(r.Name), func() (string, error) {
+				dump := bufio.NewReader(in)
+				if _, err := dump.Peek(1); errors.Is(err, io.EOF) {
+					return "", api.Errorf(api.CodeInvalid, "the dump is empty")
+				}
+				return "", rack.Import(ctx, app, r.Name, dump)
+			})
+		})(cmd.Context(), args)
+	}
+	return c
+}
+
+func (s CLI) proxyResourceCommand() *cobra.Command {
+	local := 0
+	c := s.NewCommand(shell.Command{
+		Use: "proxy RESOURCE", Short: "Forward a local port to a resource", Args: shell.Between(1, 1),
+		Long: "Forward a local port to a resource, until you press Ctrl-C. `slipway resources url` prints the user\n" +
+			"and password.",
+		Example: "  slipway resources proxy database\n  slipway resources proxy database --port 15432",
+		Run: s.withResource(func(ctx context.Context, _ *client.Client, app api.AppName, r api.ResourceInfo) error {
+			service := cmp.Or(r.Service, r.Client)
+			if service == "" {
+				return api.Errorf(api.CodeInvalid,
+					"resource %s is %s, and the rack cannot connect to it; see: slipway resources url %s -a %s", r.Name, r.Status, r.Name, app)
+			}
+			listen := local
+			if listen == 0 {
+				listen = r.Port
+			}
+			return s.proxy(ctx,
+				[]string{strconv.Itoa(listen) + ":" + string(service) + "." + string(app) + ":" + strconv.Itoa(r.Port)})
+		}),
+	})
+	c.Flags().IntVarP(&local, "port", "p", 0, "local port (default: the port of the resource)")
+	return c
+}
+
+func (s CLI) deleteResourceCommand() *cobra.Command {
+	yes := false
+	c := s.NewCommand(shell.Command{
+		Use: "delete RESOURCE", Short: "Delete the data of a resource that is no longer in the manifest",
+		Args:    shell.Between(1, 1),
+		Long:    "Delete the data of a resource that you removed from the manifest. You cannot undo this.",
+		Example: "  slipway resources delete database\n  slipway resources delete database --yes",
+		Run: s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+			if r.Status == "detached" && !yes {
+				if shell.Terminal(s.In) == nil {
+					return shell.Usage("you cannot undo deleting the data of resource %s; to confirm, add --yes", r.Name)
+				}
+				if err := s.Confirm(ctx, fmt.Sprintf("Delete the data of %s of %s for good?", r.Name, app)); err != nil {
+					return err
+				}
+			}
+			if err := s.Step("Deleting the data of "+string(r.Name), func() (string, error) {
+				return "", rack.DeleteResource(ctx, app, r.Name)
+			}); err != nil {
+				return err
+			}
+			return s.Print(map[string]any{"name": r.Name, "deleted": true}, shell.Nothing)
+		}),
+	})
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}

@@ -1,0 +1,221 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) backupResourceCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "backup RESOURCE", Short: "Back up a database now", Args: shell.Between(1, 1),
+		Long: "Back up a database now, in addition to the backup of each night. The rack tests the backup: it loads\n" +
+			"it into a new database and compares the two. If you interrupt the command, the rack continues.",
+		Example: "  slipway resources backup database",
+		Run: s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+			b, err := s.backUp(ctx, rack, app, r.Name)
+			if err != nil {
+				return err
+			}
+			s.NoteVolumes(ctx, rack, app, "No backup has the volumes of services")
+			return s.Print(b, shell.Nothing)
+		}),
+	})
+}
+
+// backUp makes a backup of a resource, and waits until it is complete.
+func (s CLI) backUp(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceName) (api.Backup, error) {
+	return s.awaitBackup(ctx, rack, app, "Backing up "+string(r), func() (api.Backup, error) {
+		return rack.BackUp(ctx, app, r)
+	})
+}
+
+// backupEvery is the polling interval while a backup is in progress.
+const backupEvery = 500 * time.Millisecond
+
+// awaitBackup calls begin, which starts work on a backup, and waits for its end. If the backup is not usable, it
+// returns an error.
+func (s CLI) awaitBackup(
+	ctx context.Context, rack *client.Client, app api.AppName, what string, begin func() (api.Backup, error),
+) (b api.Backup, err error) {
+	err = s.Step(what, func() (string, error) {
+		if b, err = begin(); err != nil {
+			return "", err
+		}
+		tick := time.NewTicker(backupEvery)
+		defer tick.Stop()
+		for b.Status == api.BackupRunning {
+			select {
+			case <-ctx.Done():
+				return "", ctx.Err()
+			case <-tick.C:
+			}
+			if b, err = findBackup(ctx, rack, app, b.ID); err != nil {
+				return "", err
+			}
+		}
+		if !b.Status.Kept() {
+			return "", api.Errorf(api.CodeInternal, "backup %s %s: %s", b.ID, b.Status, b.Message)
+		}
+		return s.backupLine(&b), nil
+	})
+	return b, err
+}
+
+func findBackup(ctx context.Context, rack *client.Client, app api.AppName, id api.BackupID) (api.Backup, error) {
+	all, err := rack.Backups(ctx, app)
+	for _, b := range all {
+		if b.ID == id {
+			return b, nil
+		}
+	}
+	if err == nil {
+		err = api.NotFoundSee("backup", string(id), nil, "slipway resources backups -a "+string(app))
+	}
+	return api.Backup{}, err
+}
+
+// backupLine describes a backup in one line: "KABC proved, 3 tables with 120 rows, 12 KB, 2 hours ago".
+func (s CLI) backupLine(b *api.Backup) string {
+	if b == nil {
+		return ""
+	}
+	parts := []string{string(b.ID) + " " + string(b.Status)}
+	if b.Tables > 0 {
+		parts = append(parts, fmt.Sprintf("%d tables with %d rows", b.Tables, b.Rows))
+	}
+	if b.Size > 0 {
+		parts = append(parts, b.Size.String())
+	}
+	if parts = append(parts, s.Ago(b.Created)); b.Message != "" {
+		parts = append(parts, shell.OneLine(b.Message))
+	}
+	if b.Elsewhere != "" {
+		parts = append(parts, "also in "+b.Elsewhere)
+	}
+	if b.StoreProblem != "" {
+		parts = append(parts, "not in the bucket: "+shell.OneLine(b.StoreProblem))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (s CLI) backupsCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listBackups(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "backups", Short: "List and manage backups of databases", Run: list,
+		Long: "List the backups of an app's databases. The rack makes one each night, and tests it by loading it\n" +
+			"into a new database.",
+		Example: "  slipway resources backups -a shop\n  slipway resources backups try KABCDEFGHIJ",
+	})
+	file := ""
+	get := s.NewCommand(shell.Command{
+		Use: "get BACKUP", Short: "Save the dump in a backup to a file", Args: shell.Between(1, 1),
+		Long: "Save the dump in a backup to a file or to standard output, like `slipway resources export`. No\n" +
+			"incomplete file is left behind.",
+		Example: "  slipway resources backups get KABCDEFGHIJ -f shop.sql",
+	})
+	get.Flags().StringVarP(&file, "file", "f", "", "file to write (default: standard output)")
+	get.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := s.CheckOutput(file); err != nil {
+			return err
+		}
+		rack, app, err := s.Open(cmd.Context())
+		if err != nil {
+			return err
+		}
+		write := func(w io.Writer) error { return rack.ReadBackup(cmd.Context(), app, api.BackupID(args[0]), w) }
+		return s.WriteOutput(file, write, map[string]any{"backup": args[0]})
+	}
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List backups", Long: "List the backups of the databases of an app.",
+			Example: "  slipway resources backups list", Run: list}),
+		s.NewCommand(shell.Command{
+			Use: "try BACKUP", Short: "Test a backup again", Args: shell.Between(1, 1),
+			Long:    "Load a backup into a new database, and compare it with what the database had.",
+			Example: "  slipway resources backups try KABCDEFGHIJ",
+			Run: func(ctx context.Context, args []string) error {
+				rack, app, err := s.Open(ctx)
+				if err != nil {
+					return err
+				}
+				b, err := s.awaitBackup(ctx, rack, app, "Trying "+args[0], func() (api.Backup, error) {
+					return rack.TryBackup(ctx, app, api.BackupID(args[0]))
+				})
+				if err != nil {
+					return err
+				}
+				return s.Print(b, shell.Nothing)
+			},
+		}),
+		s.NewCommand(shell.Command{
+			Use: "delete BACKUP", Short: "Delete a backup", Args: shell.Between(1, 1),
+			Long:    "Delete a backup. The rack deletes the oldest ones itself.",
+			Example: "  slipway resources backups delete KABCDEFGHIJ",
+			Run: func(ctx context.Context, args []string) error {
+				rack, app, err := s.Open(ctx)
+				if err != nil {
+					return err
+				}
+				if err := s.Step("Deleting "+args[0], func() (string, error) {
+					return "", rack.DeleteBackup(ctx, app, api.BackupID(args[0]))
+				}); err != nil {
+					return err
+				}
+				return s.Print(map[string]any{"id": args[0], "deleted": true}, shell.Nothing)
+			},
+		}),
+		get,
+	)
+	return c
+}
+
+func (s CLI) listBackups(ctx context.Context) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := rack.Backups(ctx, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(all, func() error {
+		var rows [][]string
+		for _, b := range all {
+			size := ""
+			if b.Size > 0 {
+				size = b.Size.String()
+			}
+			where := ""
+			switch {
+			case b.StoreProblem != "":
+				where = "failed"
+			case b.Elsewhere != "":
+				where = "yes"
+			}
+			rows = append(rows, []string{string(b.ID), string(b.Resource), string(b.Status), s.Ago(b.Created), size, where,
+				backupNotes(&b)})
+		}
+		return s.Table([]string{"BACKUP", "RESOURCE", "STATUS", "CREATED", "SIZE", "BUCKET", ""}, rows)
+	})
+}
+
+// backupNotes returns what else there is to know about a backup.
+func backupNotes(b *api.Backup) string {
+	notes := []string{b.Message, b.StoreProblem}
+	if b.Before != "" {
+		notes = append(notes, "made before the restore of "+string(b.Before))
+	}
+	if !b.Expires.IsZero() {
+		notes = append(notes, "deleted after "+b.Expires.UTC().Format("2006-01-02 15:04")+" UTC: backups was lowered")
+	}
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; ")
+}

@@ -1,0 +1,109 @@
+package commands
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/manifest"
+)
+
+func (s CLI) copyResourceCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "copy FROM TO", Short: "Copy the data of a database into another one", Args: shell.Between(2, 2),
+		Long: "Copy the data of a database into another one of the app, for example to move it to AWS or to a new\n" +
+			"major version. This does the same as `slipway resources export` and `import`, without a file on your\n" +
+			"machine. If it fails, the other database keeps the data it had before.\n\n" +
+			"The other database should be empty: postgres refuses tables that it has already, mysql and mariadb\n" +
+			"replace them, and redis and valkey refuse any data. What the app writes during the copy may be missing\n" +
+			"in it, so pause the app first: slipway apps pause. Redis and valkey can be copied within the rack.",
+		Example: "  slipway resources copy database database-aws",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			done := copied{From: api.ResourceName(args[0]), To: api.ResourceName(args[1])}
+			began := s.Now()
+			if err := s.Step("Copying "+args[0]+" to "+args[1], func() (string, error) {
+				done.Bytes, err = copyData(ctx, rack, app, done.From, done.To)
+				done.Took = s.Now().Sub(began)
+				if done.Bytes == 0 {
+					return shell.FormatDuration(done.Took), err
+				}
+				return done.Bytes.String() + " in " + shell.FormatDuration(done.Took), err
+			}); err != nil {
+				return err
+			}
+			return s.Print(done, func() error {
+				from := manifest.Resource{Name: done.From}
+				return s.Println(fmt.Sprintf("To use %s, write \"%s:%s\" under resources of your services, and deploy.", done.To,
+					done.To, from.Variable()))
+			})
+		},
+	})
+}
+
+// copied is the result of a copy.
+type copied struct {
+	From  api.ResourceName `json:"from"`
+	To    api.ResourceName `json:"to"`
+	Bytes api.Bytes        `json:"bytes"` // of the dump; 0 for caches, which have none
+	Took  time.Duration    `json:"took"`
+}
+
+// copyData copies the data of a resource of an app into another one, and returns the size of the dump if there is one.
+func copyData(ctx context.Context, rack *client.Client, app api.AppName, from, to api.ResourceName) (api.Bytes, error) {
+	source, err := rack.Resource(ctx, app, from)
+	if err != nil {
+		return 0, err
+	}
+	target, err := rack.Resource(ctx, app, to)
+	if err != nil {
+		return 0, err
+	}
+	runs := func(r *api.ResourceInfo) bool { return r.Process != "" && manifest.ToolsOf(r.Type).Copy != "" }
+	if from != to && runs(&source) && runs(&target) {
+		return 0, copyCache(ctx, rack, cacheOfApp{ResourceInfo: source, App: app},
+			cacheOfApp{ResourceInfo: target, App: app}, true)
+	}
+	return rack.CopyData(ctx, app, from, to)
+}
+
+// cacheOfApp is a resource of an app whose type has Tools.Copy.
+type cacheOfApp struct {
+	api.ResourceInfo
+
+	App api.AppName
+}
+
+// copyCache replaces all data of a cache with those of another one. It gets them from there without this machine. With
+// keep, it refuses to replace any.
+func copyCache(ctx context.Context, rack *client.Client, from, to cacheOfApp, keep bool) error {
+	at, err := url.Parse(from.URLOf(from.App))
+	if err != nil || at.Host == "" {
+		return api.Errorf(api.CodeDenied, "resource %s of app %s is %s, and you may not see its URL; ask a deployer",
+			from.Name, from.App, from.Status)
+	}
+	script := manifest.ToolsOf(to.Type).Copy
+	if keep {
+		script = "keep=yes\n" + script
+	}
+	password, _ := at.User.Password()
+	var said bytes.Buffer
+	code, err := rack.Exec(ctx, to.App, client.Exec{Process: to.Process, Command: []string{"sh", "-c", script}},
+		client.Streams{In: strings.NewReader(fmt.Sprintln(at.Hostname(), at.Port(), password)), Err: &said})
+	if err == nil && code != 0 {
+		err = api.Errorf(api.CodeConflict, "resource %s ended the copy with code %d: %s", to.Name, code,
+			bytes.TrimSpace(said.Bytes()))
+	}
+	return err
+}

@@ -1,0 +1,69 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/managed"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) moveResourceCommand() *cobra.Command {
+	to, yes := "", false
+	c := s.NewCommand(shell.Command{
+		Use: "move RESOURCE", Short: "Move a database to AWS, or back into the rack", Args: shell.Between(1, 1),
+		Long: "Move a postgres, mysql or mariadb of an app from the rack to AWS, or back. The app finds it under the\n" +
+			"same name and in the same variables. The command creates the new database while the app runs. Then it\n" +
+			"stops the app, copies the data, compares the tables and their rows, and deploys the app with the new\n" +
+			"database. Requests wait meanwhile. The old database stays until you delete it.\n\n" +
+			"If something fails, or you interrupt the command, the app goes on with the old database. Type the\n" +
+			"command again to continue. Afterwards, change the type in your manifest as the command says. Until\n" +
+			"then, a deployment is refused, because it would go back to the old data.",
+		Example: "  slipway resources move database --to aws\n  slipway resources move database --to rack --yes",
+		Run: func(ctx context.Context, args []string) error {
+			if to != managed.ToAWS && to != managed.ToRack {
+				return shell.Usage("say where to: --to %s or --to %s", managed.ToAWS, managed.ToRack)
+			}
+			return s.moveResource(ctx, api.ResourceName(args[0]), to, yes)
+		},
+	})
+	c.Flags().StringVar(&to, "to", "", "aws or rack")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+func (s CLI) moveResource(ctx context.Context, name api.ResourceName, to string, yes bool) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	plan, err := rack.PlanMove(ctx, app, name, to)
+	switch {
+	case err != nil:
+		return err
+	case plan.Done:
+		return api.Errorf(api.CodeConflict, "resource %s has moved already; write \"type: %s\" in the manifest", name, plan.Type)
+	}
+	s.Say("%s of %s becomes a %s:", name, app, plan.Becomes)
+	s.Say("  1. A new database is created; the app runs. Takes %s.", cmp.Or(plan.Takes, "no time, there is one already"))
+	s.Say("  2. All services and timers of the app stop, and requests wait, for as long as a dump and its import take.")
+	s.Say("  3. The app starts with the new database. The old one is kept as %s, until you delete it.", plan.Kept)
+	if !yes {
+		if err := s.Confirm(ctx, "Move it now?"); err != nil {
+			return err
+		}
+	}
+	done, err := rack.Move(ctx, app, name, to, s.Step)
+	if err != nil {
+		return err
+	}
+	return s.Print(done, func() error {
+		return s.Println(fmt.Sprintf("The app was stopped for %s. Now write \"type: %s\" for %s in your manifest.\n"+
+			"To delete the old database: slipway resources delete %s -a %s", shell.FormatDuration(done.Stopped), done.Type, name,
+			done.Kept, app))
+	})
+}

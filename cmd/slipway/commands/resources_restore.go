@@ -1,0 +1,167 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) restoreResourceCommand() *cobra.Command {
+	to, yes, noBackup := "", false, false
+	c := s.NewCommand(shell.Command{
+		Use: "restore RESOURCE [BACKUP]", Short: "Restore a database from a backup", Args: shell.Between(1, 2),
+		Long: "Replace all data of a database with that of a backup (default: the newest proved one that no restore\n" +
+			"has made). The database need not run, and its node may be lost. The rack loads the backup into a new\n" +
+			"volume on any node, and switches to it only when that has succeeded. The old volume is kept for a\n" +
+			"day, see: slipway volumes. If the database runs, its data is also backed up first. If you interrupt\n" +
+			"the command after that, the rack continues.\n\n" +
+			"With --to, restore into another database of the same type; the first one does not change.",
+		Example: "  slipway resources restore database\n  slipway resources restore database KABCDEFGHIJ --to copy",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			r := restore{CLI: s, rack: rack, app: app, into: api.ResourceName(cmp.Or(to, args[0]))}
+			if r.backup, err = chooseBackup(ctx, rack, app, api.ResourceName(args[0]), args[1:]); err != nil {
+				return err
+			}
+			if !yes {
+				if err := s.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with backup %s, created %s?", r.into, app,
+					r.backup.ID, s.Ago(r.backup.Created))); err != nil {
+					return err
+				}
+			}
+			done, err := r.run(ctx, noBackup)
+			if err != nil {
+				return err
+			}
+			s.NoteVolumes(ctx, rack, app, "A restore does not change volumes, so they may not match the database now")
+			return s.Print(done, shell.Nothing)
+		},
+	})
+	c.Flags().StringVar(&to, "to", "", "restore into this database instead")
+	c.Flags().BoolVar(&noBackup, "no-backup", false, "do not back up the data that is replaced")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+// restore is one restore of a backup.
+type restore struct {
+	CLI
+	rack   *client.Client
+	app    api.AppName
+	backup api.Backup
+	into   api.ResourceName
+}
+
+// restored is the JSON output of a restore.
+type restored struct {
+	Before     api.BackupID     `json:"before"` // has the data that were replaced; "" if there is none
+	Generation int32            `json:"generation,omitempty"`
+	Node       string           `json:"node,omitempty"`
+	Resource   api.ResourceName `json:"resource"`
+	Restored   api.BackupID     `json:"restored"`
+}
+
+func (r restore) run(ctx context.Context, noBackup bool) (done restored, err error) {
+	done = restored{Resource: r.into, Restored: r.backup.ID}
+	if !noBackup {
+		if done.Before, err = r.saveFirst(ctx); client.WithoutGenerations(err) {
+			done.Before, err = r.inPlace(ctx)
+			return done, err
+		} else if err != nil {
+			return done, err
+		}
+	}
+	var now api.VolumeStatus
+	err = r.Step("Restoring "+string(r.into), func() (string, error) {
+		begun, err := r.rack.StartRestore(ctx, r.app, r.backup.ID, r.into)
+		if err != nil {
+			return "", err
+		}
+		now, err = r.awaitVolume(ctx, r.rack, &begun, func(v *api.VolumeStatus) (bool, error) {
+			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready, r.Now())
+		})
+		return fmt.Sprintf("backup %s, on node %s", r.backup.ID, now.Current.NodeName), err
+	})
+	if err != nil {
+		return done, err
+	}
+	done.Generation, done.Node = now.Current.Number, now.Current.NodeName
+	if len(now.Older) > 0 && now.Older[0].Until.After(now.Restore.Ended) {
+		r.Say("What node %s has of the old data is kept for a day; to go back: slipway volumes revert %s -a %s",
+			now.Older[0].NodeName, r.into, r.app)
+	}
+	return done, nil
+}
+
+// saveFirst backs up the data that the restore replaces, if that is possible: a sick database is what restores are for.
+func (r restore) saveFirst(ctx context.Context) (api.BackupID, error) {
+	begun, err := r.rack.PrepareRestore(ctx, r.app, r.backup.ID, r.into)
+	if err != nil || begun.ID == "" {
+		return "", err
+	}
+	b, err := r.awaitBackup(ctx, r.rack, r.app, "Backing up "+string(r.into),
+		func() (api.Backup, error) { return begun, nil })
+	if b.Status == api.BackupFailed || b.Status == api.BackupDamaged {
+		r.Say("The restore goes on without it: %s", shell.OneLine(err.Error()))
+		return "", nil
+	}
+	return b.ID, err
+}
+
+// inPlace restores in a rack whose volumes have no generations. It returns the backup of the data that were replaced.
+// Such a rack lets that backup push out the oldest one.
+func (r restore) inPlace(ctx context.Context) (api.BackupID, error) {
+	kept, err := r.rack.Backups(ctx, r.app)
+	if err != nil {
+		return "", err
+	}
+	kept = slices.DeleteFunc(kept, func(b api.Backup) bool {
+		return b.Resource.Service() != r.into.Service() || !b.Status.Kept()
+	})
+	if len(kept) == api.BackupsDefault && kept[len(kept)-1].ID == r.backup.ID {
+		return "", api.Errorf(api.CodeConflict,
+			"backup %s is the oldest, and this rack would delete it when it backs up the present data; nothing was changed; delete another backup first, or upgrade the rack: slipway rack upgrade", r.backup.ID)
+	}
+	before, err := r.backUp(ctx, r.rack, r.app, r.into)
+	if err != nil {
+		return "", fmt.Errorf("%w; to restore a database that cannot be backed up, upgrade the rack: slipway rack upgrade",
+			err)
+	}
+	if err := r.Step("Restoring "+string(r.into), func() (string, error) {
+		return "", r.rack.Restore(ctx, r.app, r.backup.ID, r.into)
+	}); err != nil {
+		return "", fmt.Errorf("%w; the old data of %s is in backup %s", err, r.into, before.ID)
+	}
+	return before.ID, nil
+}
+
+// chooseBackup returns the named backup, or else the newest proved one. Those that restores have made do not count:
+// they have the data that somebody wanted to be rid of.
+func chooseBackup(
+	ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceName, named []string,
+) (api.Backup, error) {
+	if len(named) > 0 {
+		return findBackup(ctx, rack, app, api.BackupID(named[0]))
+	}
+	all, err := rack.Backups(ctx, app)
+	if err != nil {
+		return api.Backup{}, err
+	}
+	for _, b := range all {
+		if b.Resource.Service() == r.Service() && b.Status == api.BackupProved && b.Before == "" {
+			return b, nil
+		}
+	}
+	return api.Backup{}, api.Errorf(api.CodeNotFound,
+		"there is no proved backup of %s; see: slipway resources backups -a %s", r, app)
+}

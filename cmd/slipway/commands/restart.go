@@ -1,0 +1,53 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) restartCommand() *cobra.Command {
+	return s.newRestartCommand(shell.Command{
+		Use: "restart [SERVICE]", Short: "Restart a service, or all services", Args: shell.Between(0, 1),
+		Example: "  slipway restart\n  slipway restart web",
+	})
+}
+
+// newRestartCommand returns the command for `restart` and `services restart`.
+func (s CLI) newRestartCommand(v shell.Command) *cobra.Command {
+	wait := true
+	v.Names = shell.ServiceNames
+	v.Long = "Replace every process of a service, or of all services, a few at a time, without dropping a request.\n" +
+		"The command ends when the new processes are ready and the old ones are gone."
+	v.Run = func(ctx context.Context, args []string) error {
+		return s.restart(ctx, api.ServiceName(shell.First(args)), wait)
+	}
+	c := s.NewCommand(v)
+	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until every process is replaced")
+	return c
+}
+
+func (s CLI) restart(ctx context.Context, service api.ServiceName, wait bool) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	err = s.Step("Restarting "+cmp.Or(string(service), string(app)), func() (string, error) {
+		old, err := s.copiesOf(ctx, rack, app, service)
+		if err != nil {
+			return "", err
+		}
+		if err := rack.Restart(ctx, app, service); err != nil || !wait {
+			return "", err
+		}
+		return "", s.awaitConverged(ctx, rack, app, service, old)
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"app": app, "service": service, "restarted": true}, shell.Nothing)
+}

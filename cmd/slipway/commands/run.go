@@ -1,0 +1,156 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/manifest"
+)
+
+func (s CLI) runCommand() *cobra.Command {
+	r := client.Run{}
+	timeout := shell.Period(time.Hour)
+	c := s.NewCommand(shell.Command{
+		Use: "run SERVICE [-- COMMAND...]", Names: shell.ServiceNames, Short: "Run a one-off process",
+		Long: "Run a command in a new process with the image, environment and volumes of a service. The exit code is\n" +
+			"the process's. If the connection breaks, the command connects again. If you disconnect, the rack stops\n" +
+			"the process after a minute, unless you use --detach.\n" +
+			"A command in one pair of quotes is split into words as in a manifest.",
+		Example: "  slipway run web -- bin/migrate\n  slipway run web \"bin/migrate --all\"\n  slipway run web --release v3 -- sh\n  slipway run worker --detach -- bin/reindex",
+		Args:    shell.Between(1, -1),
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			r.Service, r.Timeout = api.ServiceName(args[0]), time.Duration(timeout)
+			if r.Command, err = commandLine(args[1:]); err != nil {
+				return err
+			}
+			if r.Detach {
+				return s.runDetached(ctx, rack, app, r)
+			}
+			c := s.Console()
+			r.TTY, r.Size = c.TTY, c.Size
+			p, err := rack.Run(ctx, app, r)
+			if err != nil {
+				return err
+			}
+			if err := s.awaitNode(ctx, rack, app, p); err != nil {
+				return err
+			}
+			err = s.AttachStreams(ctx, c, func(ctx context.Context, streams client.Streams) (int, error) {
+				return s.attach(ctx, rack, app, p.ID, streams, c.TTY)
+			})
+			if ended := (*shell.ExitError)(nil); errors.As(err, &ended) && ended.Code == KilledCode {
+				s.printKillReason(ctx, rack, app, p.ID)
+			}
+			return err
+		},
+	})
+	c.Flags().BoolVarP(&r.Detach, "detach", "d", false,
+		"do not wait for the process; it runs until it exits or reaches its timeout")
+	c.Flags().StringVar(&r.Release, "release", "", "use this release instead of the active one")
+	c.Flags().VarP(&timeout, "timeout", "t", "how long the process may run; a plain number means seconds")
+	return c
+}
+
+// KilledCode is the exit code of a process that was killed: 128 plus the number of SIGKILL.
+const KilledCode = 128 + 9
+
+// printKillReason prints why a process was killed. The node reports this shortly after the process has ended.
+func (s CLI) printKillReason(ctx context.Context, rack *client.Client, app api.AppName, id api.ProcessID) {
+	ctx, cancel := context.WithTimeout(ctx, reportMax)
+	defer cancel()
+	for {
+		p, err := rack.Process(ctx, app, id)
+		if err != nil {
+			return // the exit code has to be enough
+		}
+		if p.Message != "" && !p.Ended.IsZero() {
+			fmt.Fprintf(s.Err, "process %s: %s\n", id, shell.Clean(p.Message))
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(nodeEvery):
+		}
+	}
+}
+
+// commandLine parses a command. A single argument with spaces is split into words, as in a manifest. Otherwise each
+// argument is one word.
+func commandLine(args []string) ([]string, error) {
+	if len(args) != 1 || !strings.ContainsAny(args[0], " \t\n") {
+		return args, nil
+	}
+	words, ok := manifest.Words(args[0])
+	if !ok {
+		return nil, shell.Usage("the command %q has an open quote, or a backslash at its end", args[0])
+	}
+	return words, nil
+}
+
+func (s CLI) runDetached(ctx context.Context, rack *client.Client, app api.AppName, r client.Run) error {
+	var p api.ProcessInfo
+	err := s.Step("Running detached process", func() (string, error) {
+		var err error
+		p, err = rack.Run(ctx, app, r)
+		return string(p.ID), err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(p, shell.Nothing)
+}
+
+// The polling interval and the timeouts for one-offs.
+const (
+	nodeEvery   = 200 * time.Millisecond
+	reasonDelay = 2 * time.Second // before AwaitNode prints the reason
+	stopTimeout = 5 * time.Second // to stop a process after an interrupt
+	reportMax   = 3 * time.Second // until the node reports why a process ended
+)
+
+// awaitNode waits until a one-off has a node, and prints what it waits for. If ctx ends first, it stops the one-off,
+// which would otherwise start later with nobody attached.
+func (s CLI) awaitNode(ctx context.Context, rack *client.Client, app api.AppName, p api.ProcessInfo) error {
+	tick := time.NewTicker(nodeEvery)
+	defer tick.Stop()
+	told := ""
+	for began := s.Now(); p.Status == api.StatePending.String(); {
+		if why := cmp.Or(shell.OneLine(p.Message), "no node has taken it yet"); s.Now().Sub(began) > reasonDelay &&
+			why != told {
+			told = why
+			fmt.Fprintf(s.Err, "process %s waits: %s\n", p.ID, why)
+		}
+		select {
+		case <-ctx.Done():
+			leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+			defer cancel()
+			if err := rack.StopProcess(leaving, app, p.ID); err != nil {
+				return fmt.Errorf("stop process %s after the connection ended: %w", p.ID, err)
+			}
+			return ctx.Err()
+		case <-tick.C:
+		}
+		now, err := rack.Process(ctx, app, p.ID)
+		if err != nil && ctx.Err() == nil {
+			return err
+		}
+		if err == nil {
+			p = now
+		}
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) scaleCommand() *cobra.Command {
+	var n, cpu int
+	var memory string
+	reset, wait := false, true
+	c := s.NewCommand(shell.Command{
+		Use: "scale [SERVICE[=COUNT]]", Names: shell.ServiceNames, Short: "Show or change how many copies of a service run",
+		Long: "Show how many copies of each service run, or change this for one service. Your change overrides the\n" +
+			"manifest, in later releases too, until you use --reset. A count that you set also turns off\n" +
+			"autoscaling; --min and --max change its limits, and turn it on again. The command ends when the new\n" +
+			"number of copies is ready and the others are gone.\n" +
+			"--cpu is in thousandths of a core, --memory in MiB or with a unit.",
+		Example: "  slipway scale\n  slipway scale web=3\n  slipway scale web --count 3 --memory 1GiB\n  slipway scale web --reset",
+		Args:    shell.Between(0, 1),
+	})
+	c.Flags().IntVar(&n, "count", 0, "number of copies")
+	least := c.Flags().Int("min", 0, "fewest copies of a service that is autoscaled")
+	most := c.Flags().Int("max", 0, "most copies of a service that is autoscaled")
+	c.Flags().IntVar(&cpu, "cpu", 0, "thousandths of a core per copy")
+	c.Flags().StringVar(&memory, "memory", "", "memory per copy")
+	c.Flags().BoolVar(&reset, "reset", false, "go back to the values in the manifest")
+	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the copies are ready")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		change := client.Scale{Reset: reset}
+		if c.Flags().Changed("count") {
+			change.Count = &n
+		}
+		if c.Flags().Changed("min") {
+			change.Min = least
+		}
+		if c.Flags().Changed("max") {
+			change.Max = most
+		}
+		if c.Flags().Changed("cpu") {
+			milli := api.MilliCPU(cpu)
+			change.CPU = &milli
+		}
+		if memory != "" {
+			bytes, err := parseMemory(memory)
+			if err != nil {
+				return err
+			}
+			change.Memory = &bytes
+		}
+		return s.scale(c.Context(), shell.First(args), change, wait)
+	}
+	return c
+}
+
+func (s CLI) scale(ctx context.Context, service string, change client.Scale, wait bool) error {
+	if name, n, ok := strings.Cut(service, "="); ok {
+		count, err := strconv.Atoi(n)
+		if err != nil || change.Count != nil {
+			return shell.Usage("scale takes SERVICE=COUNT or --count, got %q", service)
+		}
+		service, change.Count = name, &count
+	}
+	given := change != client.Scale{Reset: change.Reset}
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	switch {
+	case given && change.Reset:
+		return shell.Usage("--reset cannot be combined with new values")
+	case service == "" && (given || change.Reset):
+		return shell.Usage("name the service to scale")
+	case !given && !change.Reset:
+		return s.printScale(ctx, rack, app, service)
+	}
+	var info api.ServiceInfo
+	err = s.Step("Scaling "+service, func() (string, error) {
+		info, err = s.applyScale(ctx, rack, app, api.ServiceName(service), change, wait)
+		return "", err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(info, shell.Nothing)
+}
+
+// applyScale changes the scale of a service and can wait until it is reached. If the CPU or memory changes, that
+// includes the replacement of all copies.
+func (s CLI) applyScale(
+	ctx context.Context, rack *client.Client, app api.AppName, service api.ServiceName, change client.Scale, wait bool,
+) (api.ServiceInfo, error) {
+	before, err := s.convergedService(ctx, rack, app, service)
+	if err != nil {
+		return before, err
+	}
+	old, err := s.copiesOf(ctx, rack, app, service)
+	if err != nil {
+		return before, err
+	}
+	info, err := rack.Scale(ctx, app, service, change)
+	if err != nil || !wait {
+		return info, err
+	}
+	if info.CPU == before.CPU && info.Memory == before.Memory {
+		old = nil
+	}
+	if err := s.awaitConverged(ctx, rack, app, service, old); err != nil {
+		return info, err
+	}
+	return s.convergedService(ctx, rack, app, service)
+}
+
+func (s CLI) printScale(ctx context.Context, rack *client.Client, app api.AppName, only string) error {
+	shown, err := rack.Services(ctx, app)
+	if err == nil && only != "" {
+		var service api.ServiceInfo
+		service, err = s.convergedService(ctx, rack, app, api.ServiceName(only))
+		shown = []api.ServiceInfo{service}
+	}
+	if err != nil {
+		return err
+	}
+	var rows [][]string
+	for _, v := range shown {
+		override := ""
+		switch {
+		case v.Max > 0 && v.Override != nil && v.Override.Count == nil:
+			override = fmt.Sprintf("by %s, and by load, %d to %d", v.Override.Author, v.Min, v.Max)
+		case v.Override != nil:
+			override = "by " + v.Override.Author
+		case v.Max > 0:
+			override = fmt.Sprintf("by load, %d to %d", v.Min, v.Max)
+		}
+		rows = append(rows, []string{
+			string(v.Name), fmt.Sprint(v.Count), fmt.Sprint(v.Ready), fmt.Sprint(int64(v.CPU)),
+			fmt.Sprint(int64(v.Memory / api.MiB)), override,
+		})
+	}
+	return s.Print(shown, func() error {
+		return s.Table([]string{"SERVICE", "DESIRED", "READY", "CPU", "MEMORY", "OVERRIDE"}, rows)
+	})
+}
+
+var memoryRule = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?)\s*([kKmMgGtT]?)([iI]?[bB]?)$`)
+
+// parseMemory parses an amount of memory. A plain number is in MiB, and units are powers of 1024.
+func parseMemory(text string) (api.Bytes, error) {
+	m := memoryRule.FindStringSubmatch(text)
+	if m == nil || m[2] == "" && m[3] != "" {
+		return 0, shell.Usage("memory %q is not valid; write 512, 512MiB or 1.5GiB", text)
+	}
+	n, err := strconv.ParseFloat(m[1], 64)
+	unit := map[string]api.Bytes{"": api.MiB, "k": api.KiB, "m": api.MiB, "g": api.GiB,
+		"t": api.TiB}[strings.ToLower(m[2])]
+	if err != nil || n*float64(unit) > float64(1<<60) {
+		return 0, shell.Usage("memory %q is too much", text)
+	}
+	return api.Bytes(n * float64(unit)), nil
+}

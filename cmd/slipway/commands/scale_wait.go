@@ -1,0 +1,114 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"slipway/api"
+	"slipway/api/client"
+)
+
+// The polling interval and the timeouts for awaitConverged.
+const (
+	convergeEvery = 200 * time.Millisecond
+	noRoomMax     = 5 * time.Second // for a copy that no node has room for
+	convergeMax   = 5 * time.Minute
+	convergeHint  = "the rack keeps trying; see: slipway why %s -a %s"
+)
+
+// awaitConverged waits until services have the right number of ready copies and no other ones. The processes in old
+// must have ended. If only is "", it waits for all services of the app.
+func (s CLI) awaitConverged(
+	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
+) error {
+	tick := time.NewTicker(convergeEvery)
+	defer tick.Stop()
+	began, waits := s.Now(), map[api.ServiceName]time.Time{}
+	for {
+		missing, err := s.unconverged(ctx, rack, app, only, old)
+		if err != nil || missing == nil {
+			return err
+		}
+		if missing.Waiting == "" {
+			clear(waits)
+		} else if waits[missing.Name].IsZero() {
+			waits[missing.Name] = s.Now()
+		}
+		then := fmt.Sprintf(convergeHint, missing.Name, app)
+		switch since := waits[missing.Name]; {
+		case !since.IsZero() && s.Now().Sub(since) > noRoomMax:
+			return api.Errorf(api.CodeConflict, "%s: %d of %d ready: %s; %s", missing.Name, missing.Ready,
+				missing.Count, missing.Waiting, then)
+		case s.Now().Sub(began) > convergeMax:
+			return fmt.Errorf("%s: %d of %d ready after %s; %s", missing.Name, missing.Ready, missing.Count, convergeMax, then)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+// unconverged returns a service that is not yet in the desired state, or nil.
+func (s CLI) unconverged(
+	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
+) (*api.ServiceInfo, error) {
+	services, err := rack.Services(ctx, app)
+	if err != nil {
+		return nil, err
+	}
+	processes, err := rack.Processes(ctx, client.ProcessFilter{App: app, Service: only})
+	if err != nil {
+		return nil, err
+	}
+	live, stays := map[api.ServiceName]int{}, map[api.ServiceName]bool{}
+	for _, p := range processes {
+		if p.Kind == api.KindService {
+			live[p.Service]++
+			stays[p.Service] = stays[p.Service] || old[p.ID]
+		}
+	}
+	for i, v := range services {
+		if only != "" && v.Name != only {
+			continue
+		}
+		if stays[v.Name] || v.Ready != v.Count || live[v.Name] != v.Count {
+			return &services[i], nil
+		}
+	}
+	return nil, nil
+}
+
+// copiesOf returns the live copies of a service, or of all services of the app if service is "".
+func (s CLI) copiesOf(
+	ctx context.Context, rack *client.Client, app api.AppName, service api.ServiceName,
+) (map[api.ProcessID]bool, error) {
+	processes, err := rack.Processes(ctx, client.ProcessFilter{App: app, Service: service})
+	live := map[api.ProcessID]bool{}
+	for _, p := range processes {
+		if p.Kind == api.KindService {
+			live[p.ID] = true
+		}
+	}
+	return live, err
+}
+
+// convergedService returns one service of an app.
+func (s CLI) convergedService(
+	ctx context.Context, rack *client.Client, app api.AppName, name api.ServiceName,
+) (api.ServiceInfo, error) {
+	services, err := rack.Services(ctx, app)
+	if err != nil {
+		return api.ServiceInfo{}, err
+	}
+	var known []string
+	for _, v := range services {
+		if v.Name == name {
+			return v, nil
+		}
+		known = append(known, string(v.Name))
+	}
+	return api.ServiceInfo{}, api.NotFoundSee("service", string(name), known, "slipway services -a "+string(app))
+}

@@ -1,0 +1,67 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/hostname"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) servicesCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listServices(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "services", Short: "List and restart the services of an app", Example: "  slipway services -a hello", Run: list,
+		Long: "List the services of the active release: their URLs, and how many copies are ready.",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "list", Short: "List services", Long: "List the services of the active release.",
+			Example: "  slipway services list", Run: list,
+		}),
+		s.newRestartCommand(shell.Command{
+			Use: "restart SERVICE", Short: "Restart a service", Example: "  slipway services restart web",
+			Args: shell.Between(1, 1),
+		}),
+	)
+	return c
+}
+
+// hosts returns the host names of a service: those in its manifest, and the one from the rack.
+func hosts(v api.ServiceInfo) []string {
+	var out []string
+	for _, d := range v.Domains {
+		out = append(out, hostname.Show(d))
+	}
+	if v.Domain != "" && !slices.Contains(out, v.Domain) {
+		out = append(out, v.Domain)
+	}
+	return out
+}
+
+func (s CLI) listServices(ctx context.Context) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	services, err := rack.Services(ctx, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(services, func() error {
+		var rows [][]string
+		for _, v := range services {
+			rows = append(rows, []string{
+				string(v.Name), strings.Join(hosts(v), " "), strings.Join(v.Ports, " "), fmt.Sprintf("%d/%d", v.Ready, v.Count),
+				v.URL,
+			})
+		}
+		defer s.NoteSleep(services, "")
+		return s.Table([]string{"SERVICE", "DOMAIN", "PORTS", "READY", "URL"}, rows)
+	})
+}

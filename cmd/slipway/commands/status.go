@@ -1,0 +1,67 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) statusCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "status", Short: "List what is wrong now",
+		Long: "List what is wrong now, with the evidence and the next commands: services, databases, machines,\n" +
+			"backups, certificates, builds, timers and more. The exit code is 3 if anything is wrong. It looks at\n" +
+			"the whole rack, in any directory, unless you name an app with -a. A token for some apps sees only theirs.",
+		Example: "  slipway status\n  slipway status -a shop --json",
+		Run:     func(ctx context.Context, _ []string) error { return s.status(ctx) },
+	})
+}
+
+func (s CLI) status(ctx context.Context) error {
+	app := api.AppName(s.AppFlag)
+	if app != "" {
+		if err := api.CheckName("app", s.AppFlag); err != nil {
+			return shell.Usage("%w", err)
+		}
+	}
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	troubles, err := rack.Troubles(ctx, app)
+	if err != nil {
+		return err
+	}
+	if len(troubles) == 0 {
+		return s.Print(troubles, func() error { return s.printWell(ctx, rack, app) })
+	}
+	if err := s.Print(troubles, func() error { return s.Println(s.TroublesText(troubles)) }); err != nil {
+		return err
+	}
+	return &shell.ExitError{Code: shell.ExitConflict}
+}
+
+// printWell says that nothing is wrong, and with what: the caller may see only a part of the rack.
+func (s CLI) printWell(ctx context.Context, rack *client.Client, app api.AppName) error {
+	names := []string{string(app)}
+	if app == "" {
+		who, err := rack.Caller(ctx)
+		if err != nil {
+			return err
+		}
+		if len(who.Apps) == 0 {
+			return s.Println("Nothing is wrong.")
+		}
+		names = nil
+		for _, name := range who.Apps {
+			names = append(names, string(name))
+		}
+	}
+	return s.Println(shell.OneLine(fmt.Sprintf("Nothing is wrong with %s.", strings.Join(names, ", "))))
+}

@@ -1,0 +1,180 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/manifest"
+)
+
+func (s CLI) testCommand() *cobra.Command {
+	f, release, how := &BuildFlags{}, "", testFlags{timeout: shell.Period(time.Hour)}
+	c := s.NewCommand(shell.Command{
+		Use: "test [DIR]", Names: shell.DirectoryNames, Short: "Build a directory and run the tests of its services",
+		Long: "Build a release, and run the test command of each service that has one, in the order of the\n" +
+			"manifest. The first test that fails stops the command, which exits with the same code. The release\n" +
+			"is not deployed; promote it if all tests pass.\n" +
+			"The tests use new, empty databases and caches, which are deleted afterwards. Hooks that run before\n" +
+			"each deployment (hooks: before-promote) run there first.\n" +
+			"The new release becomes the newest one of the app. Do not promote it if you built it with\n" +
+			"--development, which the Convox CLI adds by itself.",
+		Example: "  slipway test\n  slipway test --development\n  slipway test --release v3 --timeout 10m",
+		Args:    shell.Between(0, 1),
+		Run: func(ctx context.Context, args []string) error {
+			dir := shell.Directory(args)
+			rack, app, err := s.OpenIn(ctx, dir)
+			if err != nil {
+				return err
+			}
+			s.Quiet = f.id
+			if release == "" {
+				f.create = true
+				b, err := s.Build(ctx, rack, app, dir, f)
+				if err != nil {
+					return err
+				}
+				release = string(b.Release)
+			}
+			return s.test(ctx, rack, app, release, how)
+		},
+	})
+	f.add(c.Flags())
+	c.Flags().StringVar(&release, "release", "", "test this release instead of building one")
+	c.Flags().VarP(&how.timeout, "timeout", "t", "how long each test may take; a plain number means seconds")
+	c.Flags().BoolVar(&how.live, "live", false, "use the databases of the app")
+	return c
+}
+
+// testFlags are the flags for running tests.
+type testFlags struct {
+	timeout shell.Period
+	live    bool // use the resources of the app
+}
+
+// tested is what --json prints: the services whose tests passed.
+type tested struct {
+	Release  api.ReleaseID     `json:"release"`
+	Services []api.ServiceName `json:"services"`
+}
+
+// test runs the tests of a release.
+func (s CLI) test(ctx context.Context, rack *client.Client, app api.AppName, release string, f testFlags) error {
+	r, err := rack.Release(ctx, app, release)
+	if err != nil {
+		return err
+	}
+	env, _, err := rack.Env(ctx, app, release)
+	if err != nil {
+		return err
+	}
+	resources, err := rack.Resources(ctx, app)
+	if err != nil {
+		return err
+	}
+	atAWS := slices.ContainsFunc(resources, func(r api.ResourceInfo) bool { return r.AWS != "" })
+	o := manifest.Options{Env: env, SkipRequired: true, AllowPrivileged: true, AWS: atAWS}
+	m, err := manifest.Load(r.Manifest, o)
+	if err != nil {
+		return fmt.Errorf("manifest of release %s: %w", r.ID, err)
+	}
+	if !slices.ContainsFunc(m.Services, func(s manifest.Service) bool { return s.Test != "" }) {
+		return fmt.Errorf("release %s: no service has a test; add a command to the manifest: services.NAME.test", r.ID)
+	}
+	own := m
+	if !f.live {
+		t := &testResources{Shell: s.Shell, rack: rack, app: app, release: release}
+		defer t.attached.Wait()
+		lasting, end := context.WithCancel(ctx)
+		defer end()
+		o.Passwords = randomPasswords(m)
+		if m, err = manifest.Load(r.Manifest, o); err != nil {
+			return err
+		}
+		urls, err := t.start(lasting, m)
+		if err != nil {
+			return err
+		}
+		o.Env = maps.Clone(env)
+		maps.Copy(o.Env, urls)
+		if own, err = manifest.Load(r.Manifest, o); err != nil {
+			return err
+		}
+	}
+	doc := tested{Release: r.ID}
+	if doc.Services, err = s.testServices(ctx, rack, app, release, m, own, time.Duration(f.timeout)); err != nil {
+		return err
+	}
+	if s.Quiet {
+		return s.Println(string(r.ID))
+	}
+	return s.Print(doc, func() error { return s.Println(fmt.Sprintf("Release %s passed", r.ID)) })
+}
+
+// testServices runs the tests of the services. own is the manifest m with the URLs of the test resources, and each
+// test gets the variables that differ. If these exist, the hooks that run before a deployment run first, to prepare
+// the new databases.
+func (s CLI) testServices(
+	ctx context.Context, rack *client.Client, app api.AppName, release string, m,
+	own *manifest.Manifest, timeout time.Duration,
+) (passed []api.ServiceName, err error) {
+	var steps, prepared []testStep
+	for i := range own.Services {
+		service := &own.Services[i]
+		run := client.Run{Service: service.Spec.Name, Release: release, Timeout: timeout,
+			Env: changed(m.Services[i].Env, service.Env)}
+		if hook := service.Hooks[api.HookBefore]; len(hook) > 0 && len(run.Env) > 0 {
+			before := run
+			before.Command = hook
+			prepared = append(prepared, testStep{before, string(api.HookBefore), string(api.HookBefore)})
+		}
+		if service.Test == "" {
+			continue
+		}
+		if run.Command, err = commandLine([]string{service.Test}); err != nil {
+			return nil, fmt.Errorf("test of %s: %w", service.Spec.Name, err)
+		}
+		steps = append(steps, testStep{run, "test", service.Test})
+		passed = append(passed, service.Spec.Name)
+	}
+	for _, step := range append(prepared, steps...) {
+		if err := s.testStep(ctx, rack, app, step); err != nil {
+			return nil, err
+		}
+	}
+	return passed, nil
+}
+
+// testStep is one command of a test.
+type testStep struct {
+	client.Run
+	what string
+	line string // as written in the manifest
+}
+
+// testStep runs one command of a test. Its output is printed as progress.
+func (s CLI) testStep(ctx context.Context, rack *client.Client, app api.AppName, step testStep) error {
+	s.Say("Running %s on %s", shell.OneLine(step.line), step.Service)
+	p, err := rack.Run(ctx, app, step.Run)
+	if err != nil {
+		return err
+	}
+	if err := s.awaitNode(ctx, rack, app, p); err != nil {
+		return err
+	}
+	code, err := rack.Attach(ctx, app, p.ID, client.Streams{Out: s.Progress(), Err: s.Err})
+	if err != nil {
+		return err
+	}
+	if code != 0 {
+		return &shell.ExitError{Code: code, Err: fmt.Errorf("%s of %s: exit code %d", step.what, step.Service, code)}
+	}
+	return nil
+}

@@ -1,0 +1,168 @@
+package commands
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/manifest"
+)
+
+// testResources are databases only for the tests of a release. They have a different name and different data than
+// those of the app. They end soon after the last client detaches, even if this command is killed.
+type testResources struct {
+	*shell.Shell
+	rack     *client.Client
+	app      api.AppName
+	release  string
+	attached sync.WaitGroup
+}
+
+// testResourceMax is the maximum lifetime of a test resource.
+const testResourceMax = 24 * time.Hour
+
+// start starts the resources that services with a test link to. It returns their URLs by the name of the variable that
+// holds them. The resources run until ctx ends; t.attached waits until they have been stopped.
+func (t *testResources) start(ctx context.Context, m *manifest.Manifest) (map[string]string, error) {
+	urls := map[string]string{}
+	for i := range m.Resources {
+		r := &m.Resources[i]
+		switch {
+		case !usedByTests(m, r.Name):
+		case r.Service == nil:
+			fmt.Fprintf(t.Err, "WARNING: the tests use the same resource %s as the app, because the rack does not run it\n",
+				r.Name)
+		default:
+			at, err := t.startOne(ctx, r)
+			if err != nil {
+				return nil, fmt.Errorf("resource %s for the tests: %w", r.Name, err)
+			}
+			urls[r.Variable()] = at
+		}
+	}
+	return urls, nil
+}
+
+// usedByTests reports whether a service with a test links to the resource.
+func usedByTests(m *manifest.Manifest, name api.ResourceName) bool {
+	return slices.ContainsFunc(m.Services, func(s manifest.Service) bool {
+		return s.Test != "" && slices.ContainsFunc(s.Links, func(l manifest.Link) bool { return l.Resource == name })
+	})
+}
+
+// startOne starts a resource, waits until it accepts connections and returns its URL.
+func (t *testResources) startOne(ctx context.Context, r *manifest.Resource) (string, error) {
+	at, err := url.Parse(r.URL)
+	if err != nil {
+		return "", err
+	}
+	env := map[string]string{"SLIPWAY_TEST": "true"} // never empty, so that p.Variables is set
+	maps.Copy(env, r.Service.Env)
+	var p api.ProcessInfo
+	err = t.Step("Starting "+string(r.Name)+" for the tests", func() (string, error) {
+		p, err = t.rack.Run(ctx, t.app, client.Run{
+			Service: r.Service.Spec.Name, Release: t.release, Command: r.Service.Command, Env: env, Timeout: testResourceMax,
+		})
+		if err != nil {
+			return "", err
+		}
+		t.attached.Go(func() { t.stayAttached(ctx, p.ID) })
+		if !p.Variables {
+			return "", api.Errorf(api.CodeConflict,
+				"the rack is older than this command and cannot create resources for tests; to use those of the app, add --live")
+		}
+		if p, err = t.awaitRunning(ctx, p); err != nil {
+			return "", err
+		}
+		return string(p.ID), t.awaitReady(ctx, p.ID, r.Type)
+	})
+	if err != nil {
+		return "", err
+	}
+	at.Host = net.JoinHostPort(p.Addr, at.Port())
+	return at.String(), nil
+}
+
+// stayAttached stays attached to a process until ctx ends, and then stops it.
+func (t *testResources) stayAttached(ctx context.Context, id api.ProcessID) {
+	// the tests notice if it ends early
+	_, _ = t.rack.Attach(ctx, t.app, id, client.Streams{Out: io.Discard, Err: io.Discard})
+	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	if err := t.rack.StopProcess(leaving, t.app, id); err != nil {
+		fmt.Fprintf(t.Err, "process %s still runs, and will end within a minute: %s\n", id, shell.OneLine(err.Error()))
+	}
+}
+
+// awaitRunning waits until a process is running.
+func (t *testResources) awaitRunning(ctx context.Context, p api.ProcessInfo) (api.ProcessInfo, error) {
+	if err := New(t.Shell).awaitNode(ctx, t.rack, t.app, p); err != nil {
+		return p, err
+	}
+	tick := time.NewTicker(nodeEvery)
+	defer tick.Stop()
+	for {
+		now, err := t.rack.Process(ctx, t.app, p.ID)
+		switch {
+		case err != nil:
+			return p, err
+		case now.Status == api.StateRunning.String() && now.Addr != "":
+			return now, nil
+		case !now.Ended.IsZero():
+			return now, api.Errorf(api.CodeConflict, "process %s ended: %s", p.ID, cmp.Or(now.Message, now.Status))
+		}
+		select {
+		case <-ctx.Done():
+			return p, ctx.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+// awaitReady waits until a database accepts connections.
+func (t *testResources) awaitReady(ctx context.Context, id api.ProcessID, kind string) error {
+	script := manifest.ToolsOf(kind).Ready
+	if script == "" {
+		return nil
+	}
+	var said bytes.Buffer
+	code, err := t.rack.Exec(ctx, t.app, client.Exec{Process: id, Command: []string{"sh", "-c", script}},
+		client.Streams{Out: io.Discard, Err: &said})
+	if err == nil && code != 0 {
+		err = api.Errorf(api.CodeUnavailable, "it accepts no connections: %s", strings.TrimSpace(said.String()))
+	}
+	return err
+}
+
+// randomPasswords generates a password for each resource of a manifest.
+func randomPasswords(m *manifest.Manifest) map[api.ResourceName]string {
+	out := map[api.ResourceName]string{}
+	for i := range m.Resources {
+		out[m.Resources[i].Name] = strings.ToLower(rand.Text())
+	}
+	return out
+}
+
+// changed returns the variables of to that are missing or different in from.
+func changed(from, to map[string]string) map[string]string {
+	out := map[string]string{}
+	for name, value := range to {
+		if old, was := from[name]; !was || old != value {
+			out[name] = value
+		}
+	}
+	return out
+}

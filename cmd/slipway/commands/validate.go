@@ -1,0 +1,125 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"slipway/cmd/slipway/shell"
+	"slipway/cmd/slipway/source"
+	"slipway/manifest"
+)
+
+func (s CLI) validateCommand() *cobra.Command {
+	name := ""
+	c := s.NewCommand(shell.Command{
+		Use: "validate [DIR]", Short: "Check a manifest without a rack",
+		Long: "Check the manifest of a directory, and show how the rack reads it: the dialect, warnings and\n" +
+			"services. Variables in the manifest get their values from the environment of this command.",
+		Example: "  slipway validate\n  slipway validate -m convox.yml --json", Args: shell.Between(0, 1),
+		Run: func(_ context.Context, args []string) error { return s.validate(shell.Directory(args), name) },
+	})
+	c.Flags().StringVarP(&name, "manifest", "m", "", "the manifest (default: slipway.yml, or convox.yml)")
+	return c
+}
+
+func (s CLI) validate(dir, name string) error {
+	file, err := source.ReadManifest(dir, name)
+	if err != nil {
+		return err
+	}
+	m, err := manifest.Load(file.Text, manifest.Options{Env: s.manifestEnv(), SkipRequired: true, AWS: true})
+	if err == nil && len(m.Specs()) == 0 { // the rack refuses such a build
+		err = &manifest.Problems{Warnings: m.Warnings, List: []manifest.Problem{{
+			Message: "the manifest has no services, so nothing would run",
+			Hint:    "add one: services: {web: {build: ., port: 3000}}",
+		}}}
+	}
+	if err == nil {
+		if refused := m.CheckOrigins(nil); refused != nil {
+			err = &manifest.Problems{Warnings: m.Warnings, List: []manifest.Problem{{Message: refused.Error()}}}
+		}
+	}
+	if err != nil {
+		if problems, ok := errors.AsType[*manifest.Problems](err); ok {
+			report := func() error { return s.printWarnings(problems.Warnings) } // a typo often explains an error
+			if err := s.Print(refusal{file.Name, problems}, report); err != nil {
+				return err
+			}
+		}
+		return fmt.Errorf("%s: %w", file.Name, err)
+	}
+	return s.Print(validated{file.Name, m}, func() error { return s.printManifest(file.Name, m) })
+}
+
+// validated is the JSON output for a valid manifest; docs/manifest-json.md lists its fields.
+type validated struct {
+	File string `json:"file"`
+	*manifest.Manifest
+}
+
+// refusal is the JSON output for an invalid manifest.
+type refusal struct {
+	File string `json:"file"`
+	*manifest.Problems
+}
+
+// manifestEnv returns the environment of this command, without names that an app cannot have.
+func (s CLI) manifestEnv() map[string]string {
+	env := map[string]string{}
+	for name, value := range s.Env {
+		if _, err := manifest.Load("services: {}", manifest.Options{Env: map[string]string{name: value}}); err == nil {
+			env[name] = value
+		}
+	}
+	return env
+}
+
+func (s CLI) printWarnings(warnings []manifest.Warning) error {
+	for _, w := range warnings {
+		if err := s.Println("warning: " + shell.Clean(w.String())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s CLI) printManifest(name string, m *manifest.Manifest) error {
+	if err := s.Println(fmt.Sprintf("%s is valid (dialect %s)", name, m.Dialect)); err != nil {
+		return err
+	}
+	if err := s.printWarnings(m.Warnings); err != nil {
+		return err
+	}
+	for _, note := range m.Notes() {
+		if err := s.Println(shell.Clean(note)); err != nil {
+			return err
+		}
+	}
+	for _, r := range m.Resources {
+		if r.Managed != "" {
+			if err := s.Println(fmt.Sprintf("resource %s is held by AWS, if the rack has an account there: slipway aws",
+				r.Name)); err != nil {
+				return err
+			}
+		}
+	}
+	var rows [][]string
+	for _, spec := range m.Specs() {
+		from := spec.Image
+		if spec.Build != nil {
+			from = "build " + spec.Build.Path
+		}
+		port := ""
+		if spec.Port.Number != 0 {
+			port = fmt.Sprintf("%s:%d", spec.Port.Scheme, spec.Port.Number)
+		}
+		rows = append(rows, []string{
+			string(spec.Name), from, port, fmt.Sprint(spec.Scale.Count), fmt.Sprint(int64(spec.Scale.Ask.CPU)),
+			spec.Scale.Ask.Memory.String(),
+		})
+	}
+	return s.Table([]string{"SERVICE", "FROM", "PORT", "COUNT", "CPU", "MEMORY"}, rows)
+}

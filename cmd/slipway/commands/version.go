@@ -1,0 +1,35 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) versionCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "version", Short: "Print the versions of the client and the rack", Example: "  slipway version",
+		Long: "Print the version of this command and, if you are logged in, of the rack.",
+		Run: func(ctx context.Context, _ []string) error {
+			if !s.JSON {
+				if err := s.Println("client: " + s.Version); err != nil {
+					return err
+				}
+			}
+			doc := map[string]string{"client": s.Version}
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return s.Print(doc, shell.Nothing) // no rack is chosen
+			}
+			info, err := rack.Rack(ctx)
+			if err != nil {
+				return err
+			}
+			doc["server"], doc["rack"] = info.Version, info.Name
+			return s.Print(doc, func() error { return s.Println(fmt.Sprintf("server: %s (%s)", info.Version, info.Name)) })
+		},
+	})
+}

@@ -1,0 +1,254 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) volumesCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listVolumes(ctx) }
+	const long = "List where the data of an app's services and databases are. A restore makes a new generation of a\n" +
+		"volume, and the one before is kept for a day. For their sizes, see: slipway apps volumes"
+	c := s.NewCommand(shell.Command{
+		Use: "volumes", Short: "List volumes, give up lost ones, undo a restore", Run: list, Long: long,
+		Example: "  slipway volumes -a shop\n  slipway volumes give-up web\n  slipway volumes revert database",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List volumes and their generations", Long: long,
+			Example: "  slipway volumes list", Run: list}),
+		s.giveUpCommand(), s.revertCommand(),
+	)
+	return c
+}
+
+func (s CLI) listVolumes(ctx context.Context) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := rack.VolumeRecords(ctx, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(all, func() error {
+		var rows [][]string
+		for i := range all {
+			rows = append(rows, s.generationRows(&all[i])...)
+		}
+		if err := s.Table([]string{"ID", "OF", "VOLUMES", "GENERATION", "NODE", "CREATED", "STATUS"}, rows); err != nil {
+			return err
+		}
+		for _, v := range all {
+			if v.Loss != nil && !v.Restoring() {
+				s.Say("Note: %s", v.Loss)
+			}
+			if r := v.Restore; r != nil && r.Status == api.RestoreFailed && s.Now().Sub(r.Ended) < api.KeptGeneration {
+				s.Say("Note: the restore of %s into %s failed %s: %s", r.Backup, v.Name(), s.Ago(r.Ended),
+					shell.OneLine(r.Message))
+			}
+		}
+		return nil
+	})
+}
+
+// generationRows returns a row for each generation of a volume, the newest first.
+func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
+	add := func(g api.Generation, status string) {
+		if g.Backup != "" {
+			status += ", from backup " + string(g.Backup)
+		}
+		rows = append(rows, []string{string(v.ID), v.Name(), strings.Join(g.Used, " "), strconv.Itoa(int(g.Number)),
+			g.NodeName, s.Ago(g.Created), status})
+	}
+	switch {
+	case v.Waiting != "":
+		add(v.Restore.Into, "waits for a node ("+v.Waiting+")")
+	case v.Restoring():
+		add(v.Restore.Into, "being filled")
+	}
+	switch {
+	case v.Loss != nil:
+		add(v.Current, "unavailable")
+	case v.Ready:
+		add(v.Current, "in use")
+	default:
+		add(v.Current, "current")
+	}
+	for _, g := range v.Older {
+		if g.Unfinished {
+			add(g, "being deleted")
+		} else {
+			add(g, "kept until "+g.Until.UTC().Format("2006-01-02 15:04")+" UTC")
+		}
+	}
+	return rows
+}
+
+func (s CLI) giveUpCommand() *cobra.Command {
+	yes := false
+	c := s.NewCommand(shell.Command{
+		Use: "give-up SERVICE|RESOURCE|ID", Short: "Let a service start without its lost volumes", Args: shell.Between(1, 1),
+		Long: "Let a service or database start with empty volumes, because its data is lost. If its node is down or\n" +
+			"removed, it starts on another one; should the node come back, the old data is kept for a day. If the\n" +
+			"node only misses some volumes, these start empty there. Data that is not lost cannot be given up. For\n" +
+			"a database with a backup, use instead: slipway resources restore",
+		Example: "  slipway volumes give-up web",
+		Run: func(ctx context.Context, args []string) error {
+			rack, v, err := s.findVolume(ctx, args[0], func(v *api.VolumeStatus) bool { return v.Loss != nil })
+			if err != nil {
+				return err
+			}
+			if v.Loss != nil && !yes {
+				s.Say("Note: %s", v.Loss)
+				if err := s.Confirm(ctx, fmt.Sprintf("Start %s of %s without its data?", v.Name(), v.App)); err != nil {
+					return err
+				}
+			}
+			var now api.VolumeRecord
+			if err := s.Step("Giving up the lost data of "+v.Name(), func() (string, error) {
+				now, err = rack.GiveUpVolume(ctx, v.App, v.ID)
+				return "", err
+			}); err != nil {
+				return err
+			}
+			s.Say("To see it start: slipway ps -a %s", v.App)
+			return s.Print(now, shell.Nothing)
+		},
+	})
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+func (s CLI) revertCommand() *cobra.Command {
+	yes, generation := false, int32(0)
+	c := s.NewCommand(shell.Command{
+		Use: "revert SERVICE|RESOURCE|ID", Short: "Go back to the data from before a restore", Args: shell.Between(1, 1),
+		Long: "Go back to the generation of a volume that a restore or give-up has replaced. The service restarts on\n" +
+			"the node of that generation. The present one is kept for a day, so a second revert undoes the first.",
+		Example: "  slipway volumes revert database\n  slipway volumes revert database --generation 2",
+		Run: func(ctx context.Context, args []string) error {
+			wanted := func(g api.Generation) bool { return !g.Unfinished && (generation == 0 || g.Number == generation) }
+			rack, v, err := s.findVolume(ctx, args[0],
+				func(v *api.VolumeStatus) bool { return slices.ContainsFunc(v.Older, wanted) })
+			if err != nil {
+				return err
+			}
+			i := slices.IndexFunc(v.Older, wanted)
+			if i < 0 {
+				return api.Errorf(api.CodeNotFound, "%s has no such older generation; see: slipway volumes -a %s", v.Name(),
+					v.App)
+			}
+			if !yes {
+				if err := s.Confirm(ctx, fmt.Sprintf("Restart %s of %s with generation %d of its data, on node %s?", v.Name(),
+					v.App, v.Older[i].Number, v.Older[i].NodeName)); err != nil {
+					return err
+				}
+			}
+			return s.revert(ctx, rack, v, v.Older[i].Number)
+		},
+	})
+	c.Flags().Int32Var(&generation, "generation", 0, "the generation to go back to (default: the one before)")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+// revert goes back to a generation, and waits until the service is ready on it if it was ready before.
+func (s CLI) revert(ctx context.Context, rack *client.Client, v api.VolumeStatus, generation int32) error {
+	err := s.Step("Reverting "+v.Name(), func() (string, error) {
+		record, err := rack.RevertVolume(ctx, v.App, v.ID, generation)
+		if err != nil {
+			return "", err
+		}
+		began, wasReady := s.Now(), v.Ready || v.Resource != ""
+		v, err = s.awaitVolume(ctx, rack, &record, func(now *api.VolumeStatus) (bool, error) {
+			if now.Loss != nil {
+				return false, api.Errorf(api.CodeConflict, "%s; to undo this: slipway volumes revert %s -a %s", now.Loss.Cause,
+					now.ID, now.App)
+			}
+			return now.AwaitStart(now.Ready || !wasReady, s.Now().Sub(began))
+		})
+		return fmt.Sprintf("generation %d, on node %s", generation, record.Current.NodeName), err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(v.VolumeRecord, shell.Nothing)
+}
+
+// findVolume returns the volume with an ID, or that of a service or resource. Of several, it takes the one that fits.
+func (s CLI) findVolume(
+	ctx context.Context, name string, fits func(*api.VolumeStatus) bool,
+) (*client.Client, api.VolumeStatus, error) {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return nil, api.VolumeStatus{}, err
+	}
+	all, err := rack.VolumeRecords(ctx, app)
+	if err != nil {
+		return nil, api.VolumeStatus{}, err
+	}
+	var known []string
+	var named, fitting []api.VolumeStatus
+	for _, v := range all {
+		known = append(known, v.Name())
+		if name != string(v.ID) && name != string(v.Service) && api.ResourceName(name).Service() != v.Service {
+			continue
+		}
+		if named = append(named, v); fits(&v) {
+			fitting = append(fitting, v)
+		}
+	}
+	switch {
+	case len(named) == 0:
+		return nil, api.VolumeStatus{}, api.NotFoundSee("volume of", name, known, "slipway volumes -a "+string(app))
+	case len(fitting) > 1:
+		return nil, api.VolumeStatus{}, api.Errorf(api.CodeConflict,
+			"%s has %d such volumes; name one by its ID, see: slipway volumes -a %s", name, len(fitting), app)
+	}
+	return rack, append(fitting, named...)[0], nil
+}
+
+// awaitVolume looks at a volume until more returns false or an error. It goes on when the rack was away for a while.
+func (s CLI) awaitVolume(
+	ctx context.Context, rack *client.Client, r *api.VolumeRecord, more func(*api.VolumeStatus) (bool, error),
+) (now api.VolumeStatus, err error) {
+	waiting := ""
+	err = s.Retry(ctx, true, func(heard func()) error {
+		tick := time.NewTicker(backupEvery)
+		defer tick.Stop()
+		for {
+			all, err := rack.VolumeRecords(ctx, r.App)
+			if err != nil {
+				return err
+			}
+			heard()
+			i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.ID == r.ID })
+			if i < 0 {
+				return api.Errorf(api.CodeNotFound, "the volume of %s was deleted", r.Name())
+			}
+			if now = all[i]; now.Waiting != "" && now.Waiting != waiting {
+				waiting = now.Waiting
+				s.Say("Waiting for a node with room for a second %s: %s", r.Name(), shell.OneLine(waiting))
+			}
+			if again, err := more(&now); err != nil || !again {
+				return err
+			}
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-tick.C:
+			}
+		}
+	})
+	return now, err
+}

@@ -1,0 +1,222 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/cmd/slipway/source"
+)
+
+func (s CLI) whatIfCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "what-if", Short: "Show what a change would do",
+		Long: "Show what a change would do to the rack in its current state, by the rules of the scheduler. Nothing\n" +
+			"is changed. Exits with 0 if every copy would have a place in the end, and with 3 if not.",
+		Example: "  slipway what-if node rm n3\n  slipway what-if scale web=20\n  slipway what-if deploy -m next.yml",
+	})
+	c.RunE = help
+	c.AddCommand(s.whatIfNodeCommand(), s.whatIfScaleCommand(), s.whatIfDeployCommand())
+	return c
+}
+
+// help is for commands that only have subcommands.
+func help(c *cobra.Command, _ []string) error { return c.Help() }
+
+func (s CLI) whatIfNodeCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "node", Short: "Show what happens if nodes leave or join",
+		Long:    "Show what would happen if nodes left or joined. The answer covers the apps that your token can read.",
+		Example: "  slipway what-if node rm n3",
+	})
+	c.RunE = help
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "rm NODE", Names: shell.NodeNames, Short: "Show what happens if a node fails",
+			Long:    "Show what would happen if a node failed.",
+			Example: "  slipway what-if node rm n3", Args: shell.Between(1, 1),
+			Run: func(ctx context.Context, args []string) error {
+				return s.whatIf(ctx, "", client.WhatIf{RemoveNode: args[0]})
+			},
+		}),
+		s.NewCommand(shell.Command{
+			Use: "drain NODE", Names: shell.NodeNames, Short: "Show what happens if you drain a node",
+			Long:    "Show what would happen if you drained a node.",
+			Example: "  slipway what-if node drain n3", Args: shell.Between(1, 1),
+			Run: func(ctx context.Context, args []string) error {
+				return s.whatIf(ctx, "", client.WhatIf{DrainNode: args[0]})
+			},
+		}),
+		s.whatIfAddCommand(),
+	)
+	return c
+}
+
+func (s CLI) whatIfAddCommand() *cobra.Command {
+	cpu, n := 0, 1
+	var memory, pool string
+	var labels []string
+	c := s.NewCommand(shell.Command{
+		Use: "add", Short: "Show what happens if nodes join",
+		Long: "Show what would happen if nodes joined. --cpu is in cores, --memory in MiB or with a unit. What you\n" +
+			"leave out is as on the existing nodes, where they agree. The disk is as large as the smallest one.",
+		Example: "  slipway what-if node add --cpu 4 --memory 8192\n  slipway what-if node add --cpu 16 --memory 64GiB --pool front --label zone=a --count 3",
+		Run: func(ctx context.Context, _ []string) error {
+			bytes, err := parseMemory(memory)
+			if err != nil {
+				return err
+			}
+			nodes := client.NewNodes{Count: n, Pool: api.PoolName(pool), Labels: map[string]string{}}
+			// the rack checks the range
+			nodes.Capacity = api.Amount{CPU: api.MilliCPU(max(-1, min(cpu, 1<<30))) * 1000, Memory: bytes}
+			for _, label := range labels {
+				name, value, ok := strings.Cut(label, "=")
+				if !ok || name == "" {
+					return shell.Usage("--label takes NAME=VALUE, got %q", label)
+				}
+				nodes.Labels[name] = value
+			}
+			return s.whatIf(ctx, "", client.WhatIf{AddNodes: &nodes})
+		},
+	})
+	c.Flags().IntVar(&cpu, "cpu", 0, "cores per node")
+	c.Flags().StringVar(&memory, "memory", "0", "memory per node")
+	c.Flags().StringVar(&pool, "pool", "", "pool of the new nodes (default: default)")
+	c.Flags().StringArrayVar(&labels, "label", nil, "label of the new nodes, NAME=VALUE; may be repeated")
+	c.Flags().IntVar(&n, "count", 1, "how many")
+	return c
+}
+
+func (s CLI) whatIfScaleCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "scale SERVICE=COUNT...", Names: shell.ServiceNames, Short: "Show what happens if you scale services",
+		Args:    shell.Between(1, -1),
+		Long:    "Show what would happen if services of an app had another number of copies, all at once.",
+		Example: "  slipway what-if scale web=20\n  slipway what-if scale web=20 worker=3",
+		Run: func(ctx context.Context, args []string) error {
+			app, err := s.AppIn(".")
+			if err != nil {
+				return err
+			}
+			counts := map[api.ServiceName]int{}
+			for _, arg := range args {
+				service, n, ok := strings.Cut(arg, "=")
+				many, err := strconv.Atoi(n)
+				if _, twice := counts[api.ServiceName(service)]; !ok || err != nil || twice {
+					return shell.Usage("what-if scale takes SERVICE=COUNT, each service once, got %q", arg)
+				}
+				counts[api.ServiceName(service)] = many
+			}
+			return s.whatIf(ctx, app, client.WhatIf{Scale: counts})
+		},
+	})
+}
+
+func (s CLI) whatIfDeployCommand() *cobra.Command {
+	name := ""
+	c := s.NewCommand(shell.Command{
+		Use: "deploy [DIR]", Names: shell.DirectoryNames, Short: "Show what happens if you deploy a manifest",
+		Args: shell.Between(0, 1),
+		Long: "Show whether every copy in a manifest would have a place once the copies of the current release are\n" +
+			"gone. The rack reads the manifest as in a deployment, with the environment and the overrides of the\n" +
+			"app. Nothing is built.",
+		Example: "  slipway what-if deploy\n  slipway what-if deploy -m next.yml",
+		Run: func(ctx context.Context, args []string) error {
+			dir := shell.Directory(args)
+			app, err := s.AppIn(dir)
+			if err != nil {
+				return err
+			}
+			m, err := source.ReadManifest(dir, name)
+			if err != nil {
+				return err
+			}
+			if err := m.Check(); err != nil {
+				return err
+			}
+			return s.whatIf(ctx, app, client.WhatIf{Deploy: m.Text})
+		},
+	})
+	c.Flags().StringVarP(&name, "manifest", "m", "", "the manifest (default: slipway.yml, or convox.yml)")
+	return c
+}
+
+// whatIf asks the rack what a change would do, and prints the answer.
+func (s CLI) whatIf(ctx context.Context, app api.AppName, change client.WhatIf) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	w, err := rack.WhatIf(ctx, app, change)
+	if err != nil {
+		return err
+	}
+	if err := s.Print(w, func() error { return s.PrintWhatIf(w) }); err != nil {
+		return err
+	}
+	return fitError(w.Fits)
+}
+
+// PrintWhatIf prints which copies a change would place, move and leave without a node.
+func (s CLI) PrintWhatIf(w api.WhatIf) error {
+	missing := 0
+	for _, v := range w.Services {
+		missing += v.Missing
+	}
+	verdict := "every copy that is wanted has a place"
+	switch {
+	case !w.Fits && missing == 1:
+		verdict = "1 copy has no place"
+	case !w.Fits:
+		verdict = fmt.Sprintf("%d copies have no place", missing)
+	}
+	if err := s.Println(shell.Clean(fmt.Sprintf("If %s, %s.", w.Change, verdict))); err != nil {
+		return err
+	}
+	if len(w.Services) == 0 {
+		return s.Println("No service is affected.")
+	}
+	var rows [][]string
+	for _, v := range w.Services {
+		rows = append(rows, []string{
+			string(v.App), string(v.Service), fmt.Sprint(v.Displaced), fmt.Sprint(v.Placed), fmt.Sprint(v.Preempted),
+			fmt.Sprint(v.Missing), formatPlacement(v.Nodes), v.Waiting,
+		})
+	}
+	return s.Table([]string{"APP", "SERVICE", "DISPLACED", "PLACED", "PREEMPTED", "MISSING", "NODES", "WAITING"}, rows)
+}
+
+// placementMax is how many nodes one table cell lists.
+const placementMax = 5
+
+// formatPlacement formats where copies would go: "n1 ×3, n2".
+func formatPlacement(nodes []api.NodeID) string {
+	counts := map[api.NodeID]int{}
+	var names []api.NodeID
+	for _, n := range nodes {
+		if counts[n]++; counts[n] == 1 {
+			names = append(names, n)
+		}
+	}
+	slices.SortStableFunc(names, func(a, b api.NodeID) int { return counts[b] - counts[a] })
+	var texts []string
+	for i, n := range names {
+		if i == placementMax {
+			texts = append(texts, fmt.Sprintf("and %s more", shell.Count(len(names)-placementMax, "node")))
+			break
+		}
+		text := string(n)
+		if counts[n] > 1 {
+			text += fmt.Sprintf(" ×%d", counts[n])
+		}
+		texts = append(texts, text)
+	}
+	return strings.Join(texts, ", ")
+}

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package local
-
-// watches returns nothing: only Linux tells it.
-func watches() (used, limit int) { return 0, 0 }

@@ -1,2 +1,0 @@
-// Package tools finds the programs that a node needs besides slipwayd: containerd, tini and sliplog.
-package tools
