@@ -16,7 +16,6 @@ import (
 
 	"slipway/agent/containers"
 	"slipway/agent/fingerprint"
-	"slipway/agent/meter"
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
@@ -121,7 +120,7 @@ type Agent struct {
 	// certified holds the certificates that the router has. Only publish uses it.
 	certified map[api.AppName]certified
 	given     map[string]uint64 // versions of the table's certificates that the router has, by ID; as certified
-	meter     *meter.Meter
+	meter     *meter
 	spawned   sync.WaitGroup
 	streams   sync.WaitGroup
 
@@ -174,7 +173,7 @@ func New(cfg Config) (*Agent, error) {
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
 		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1),
 	}
-	a.meter = meter.New(cfg.Runtime, a.running)
+	a.meter = newMeter(cfg.Runtime, a.running)
 	if cfg.Metrics != nil {
 		if err := a.register(cfg.Metrics); err != nil {
 			s.close()
@@ -213,7 +212,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	wg.Go(func() { w.run(ctx) })
 	wg.Go(func() { a.follow(ctx, events) })
 	wg.Go(func() { a.reconcile(ctx) })
-	wg.Go(func() { a.meter.Run(ctx) })
+	wg.Go(func() { a.meter.run(ctx) })
 	if a.cfg.Names != nil {
 		wg.Go(func() { a.resolve(ctx) })
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"slipway/agent/meter"
 	"slipway/api"
 )
 
@@ -114,7 +113,7 @@ func (a *Agent) stopWriters(ctx context.Context) {
 // stopped for that, and builds, which have a limit of their own. Processes that are ending count: their files go in a
 // moment, so no other has to be stopped.
 func (a *Agent) writers(ctx context.Context, path string) (out []writer) {
-	layers, scratch := meter.SameDisk(path, a.cfg.Disks.LayersDir), meter.SameDisk(path, a.cfg.Dir)
+	layers, scratch := sameDisk(path, a.cfg.Disks.LayersDir), sameDisk(path, a.cfg.Dir)
 	for _, as := range a.Assignments() {
 		if as.Kind == api.KindBuild || as.Kind == api.KindService && as.Spec.Resource != "" {
 			continue

@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"slipway/agent/health"
-	"slipway/agent/meter"
 	"slipway/api"
 )
 
@@ -72,7 +71,7 @@ func (a *Agent) register(reg prometheus.Registerer) error {
 	})
 	memory.Set(float64(room.Memory))
 	for _, c := range []prometheus.Collector{cpus, memory, m.actions, m.failures, m.probes, m.sessions, m.attached,
-		processCounts{a}, logBytes, a.meter, meter.DiskMetrics(a.lastDisk)} {
+		processCounts{a}, logBytes, a.meter, diskMetrics(a.lastDisk)} {
 		if err := reg.Register(c); err != nil {
 			return err
 		}
@@ -81,7 +80,7 @@ func (a *Agent) register(reg prometheus.Registerer) error {
 }
 
 // running returns the processes whose load is measured.
-func (a *Agent) running() (out []meter.Process) {
+func (a *Agent) running() (out []meteredProcess) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, status := range a.states {
@@ -89,7 +88,7 @@ func (a *Agent) running() (out []meter.Process) {
 			continue
 		}
 		p := a.assigned[id]
-		one := meter.Process{ID: id, App: p.App, Service: p.Service, Ask: p.Ask}
+		one := meteredProcess{ID: id, App: p.App, Service: p.Service, Ask: p.Ask}
 		if p.Kind == api.KindService {
 			one.Health = cmp.Or(status.Health, api.HealthUnknown)
 		}

@@ -16,10 +16,9 @@ import (
 
 	"slipway/agent/build"
 	"slipway/agent/dns"
-	"slipway/agent/drains"
 	"slipway/agent/fingerprint"
+	"slipway/agent/logdrains"
 	"slipway/agent/logs"
-	"slipway/agent/meter"
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/pb"
@@ -82,7 +81,7 @@ func (o *Options) disks(ctx context.Context) (d Disks) {
 		}
 		dirs, d.Layer, d.LayersDir = append(dirs, dir), o.Layers.LayerUsage, dir
 	}
-	d.Fullest = func(before api.DiskLevel) (*api.Disk, error) { return meter.Fullest(dirs, before) }
+	d.Fullest = func(before api.DiskLevel) (*api.Disk, error) { return fullest(dirs, before) }
 	return d
 }
 
@@ -93,7 +92,7 @@ type Node struct {
 	names       *dns.Server
 	dnsFailover *dns.Failover // nil without a secondary DNS server
 	logs        *logs.Store
-	drains      *drains.Drains
+	drains      *logdrains.Drains
 	history     *history.Store
 	record      func(context.Context)
 	builder     *build.Builder
@@ -133,7 +132,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	if n.logs, err = logs.Open(filepath.Join(o.Dir, "logs")); err != nil {
 		return nil, err
 	}
-	n.drains = drains.New(n.logs, machine.Name, o.Log)
+	n.drains = logdrains.New(n.logs, machine.Name, o.Log)
 	if o.Metrics != nil {
 		if err := o.Metrics.Register(n.drains); err != nil {
 			return nil, fmt.Errorf("register metrics: %w", err)

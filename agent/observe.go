@@ -7,7 +7,6 @@ import (
 
 	"slipway/agent/health"
 	"slipway/agent/logs"
-	"slipway/agent/scrape"
 	"slipway/api"
 	"slipway/runtime"
 )
@@ -26,7 +25,7 @@ type processObserver struct {
 	// recordProbe receives the result of every probe.
 	recordProbe func(api.ProbeResult)
 	// metrics keeps what processes have of their own; nil keeps nothing. node is the name of the node.
-	metrics scrape.Store
+	metrics scrapeStore
 	node    string
 
 	mu       sync.Mutex
@@ -48,7 +47,7 @@ func (w *processObserver) Watch(
 		wg.Go(func() { w.watchAttached(ctx, a.Process, report) })
 	}
 	if a.Spec.Metrics != nil && a.Kind == api.KindService && w.metrics != nil {
-		wg.Go(func() { scrape.Run(ctx, a, addr, w.node, w.metrics) })
+		wg.Go(func() { scrapeMetrics(ctx, a, addr, w.node, w.metrics) })
 	}
 	health.Watch(ctx, &a.Spec, addr, started, w.recordProbe, func(v health.Status) {
 		report(HealthStatus{Health: v.Health, Probe: v.Probe, StopReason: v.StopReason})

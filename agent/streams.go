@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"slipway/agent/drains"
 	"slipway/agent/exec"
+	"slipway/agent/logdrains"
 	"slipway/agent/logs"
 	"slipway/api"
 	"slipway/api/pb"
@@ -19,14 +19,14 @@ import (
 type sessions struct {
 	runtime  runtime.Runtime
 	logs     *logs.Store
-	drains   *drains.Drains
+	drains   *logdrains.Drains
 	history  *history.Store
 	observer *processObserver
 }
 
 // NewStreams returns the handler for logs and sessions of the processes in a runtime.
 func NewStreams(r runtime.Runtime, l *logs.Store) Streams {
-	return &sessions{runtime: r, logs: l, drains: drains.New(l, "", slog.Default()), observer: newProcessObserver(r, l)}
+	return &sessions{runtime: r, logs: l, drains: logdrains.New(l, "", slog.Default()), observer: newProcessObserver(r, l)}
 }
 
 // Serve handles one stream until it ends.

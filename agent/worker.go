@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"slipway/agent/tables"
 	"slipway/api"
 	"slipway/api/pb"
 )
@@ -26,7 +25,7 @@ type worker struct {
 	reports *reports
 	// refused counts how often the servers have said that the node was removed.
 	refused int
-	tables  tables.Tables
+	tables  tableCopies
 }
 
 // run starts a new session whenever one ends, until ctx ends.
@@ -75,7 +74,7 @@ func (w *worker) session(ctx context.Context) error {
 		return pb.FromError(err)
 	}
 	if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Node{Node: string(node.ID)}, Changes: true,
-		Peers: w.tables.PeersDigest, Names: w.tables.NamesDigest}); err != nil {
+		Peers: w.tables.peersDigest, Names: w.tables.namesDigest}); err != nil {
 		return pb.FromError(err)
 	}
 	w.agent.log.Info("attached", "node", node.ID)
@@ -140,7 +139,7 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 			}
 		case w.agent.cfg.Node.Ending = <-w.agent.cfg.Ending:
 			return nil // the next session registers it
-		case loads := <-w.agent.meter.Loads:
+		case loads := <-w.agent.meter.loads:
 			beat := w.agent.heartbeat()
 			beat.Loads = &loads
 			if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Heartbeat{Heartbeat: pb.Marshal(beat)}}); err != nil {

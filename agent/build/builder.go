@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"slipway/agent/build/archive"
 	"slipway/api"
 )
 
@@ -190,7 +189,7 @@ func (b *Builder) fetch(ctx context.Context, job *Job, dir string) error {
 		return fmt.Errorf("fetch source %s: %w", job.Build.Source, err)
 	}
 	defer r.Close()
-	setuid, err := archive.Unpack(ctx, r, dir, b.config.Source)
+	setuid, err := unpack(ctx, r, dir, b.config.Source)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"slipway/agent/build/archive"
 	"slipway/agent/build/stepnet"
 	"slipway/api"
 	"slipway/api/machine"
@@ -61,7 +60,7 @@ type Config struct {
 	// addresses, loopback and link-local ones are always refused.
 	Deny []netip.Prefix
 	// Source limits what an uploaded archive may unpack to.
-	Source archive.Limits
+	Source unpackLimits
 	Logger *slog.Logger `json:"-"`
 }
 

@@ -12,7 +12,6 @@ import (
 	gateway "github.com/moby/buildkit/frontend/gateway/pb"
 	"github.com/moby/buildkit/solver/errdefs"
 
-	"slipway/agent/build/archive"
 	"slipway/api"
 )
 
@@ -34,8 +33,8 @@ func failure(ctx context.Context, what string, err error, p *progress) error {
 	}
 	text := err.Error()
 	switch {
-	case archive.IsDiskFull(err):
-		return api.Errorf(api.CodeExhausted, "%s: %s%s: %w", what, location(err), archive.DiskFull, err)
+	case isDiskFull(err):
+		return api.Errorf(api.CodeExhausted, "%s: %s%s: %w", what, location(err), diskFull, err)
 	case strings.Contains(text, "disk of the rack's registry"):
 		return api.Errorf(api.CodeExhausted,
 			"%s: the disk of the rack's registry is full; remove old releases or add a disk: %w", what, err)
@@ -80,7 +79,7 @@ func stepFailure(what string, err error, step *step) error {
 	}
 	why, kind := "ended with exit code "+code, api.CodeInvalid
 	if slices.ContainsFunc(step.lines, fullText.MatchString) {
-		why, kind = why+": "+archive.DiskFull, api.CodeExhausted
+		why, kind = why+": "+diskFull, api.CodeExhausted
 	} else if code == "137" {
 		why = "was killed (exit code 137), most likely because the build ran out of memory"
 	} else if slices.ContainsFunc(step.lines, func(l string) bool { return killedText.MatchString(l) }) {

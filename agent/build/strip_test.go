@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"slipway/agent/build/archive"
 	"slipway/api"
 )
 
@@ -22,7 +21,7 @@ func unpacked(t *testing.T, names ...string) string {
 		entries = append(entries, file(name, "canary"))
 	}
 	dir := t.TempDir()
-	if _, err := archive.Unpack(t.Context(), bytes.NewReader(tarball(t, entries...)), dir, archive.Limits{}); err != nil {
+	if _, err := unpack(t.Context(), bytes.NewReader(tarball(t, entries...)), dir, unpackLimits{}); err != nil {
 		t.Fatal(err)
 	}
 	return dir

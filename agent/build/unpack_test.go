@@ -19,7 +19,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"slipway/agent/build/archive"
 	"slipway/api"
 )
 
@@ -78,7 +77,7 @@ func TestUnpackSoundArchives(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			setuid, err := archive.Unpack(t.Context(), bytes.NewReader(data), dir, archive.Limits{})
+			setuid, err := unpack(t.Context(), bytes.NewReader(data), dir, unpackLimits{})
 			if err != nil || !slices.Equal(setuid, []string{"bin/run"}) {
 				t.Fatalf("files that lost a bit: %q, %v", setuid, err)
 			}
@@ -105,7 +104,7 @@ func TestUnpackLeavesOutIconsOfMacFolders(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	data := tarball(t, file("Icon\r", ""), file("img/Icon\r", ""), file("img/._Icon\r", "x"), file("img/a.png", "x"))
-	if _, err := archive.Unpack(t.Context(), bytes.NewReader(data), dir, archive.Limits{}); err != nil {
+	if _, err := unpack(t.Context(), bytes.NewReader(data), dir, unpackLimits{}); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(filepath.Join(dir, "img")); err != nil || len(left) != 1 || left[0].Name() != "a.png" {
@@ -161,7 +160,7 @@ func TestUnpackRefusesHostileArchives(t *testing.T) {
 			if code == "" {
 				code = api.CodeInvalid
 			}
-			_, err := archive.Unpack(t.Context(), bytes.NewReader(tarball(t, c.entries...)), dir, archive.Limits{Size: api.KiB, Entries: 4})
+			_, err := unpack(t.Context(), bytes.NewReader(tarball(t, c.entries...)), dir, unpackLimits{Size: api.KiB, Entries: 4})
 			if api.CodeOf(err) != code || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("code %q, want %q with %q: %v", api.CodeOf(err), code, c.want, err)
 			}
@@ -203,7 +202,7 @@ func TestUnpackRefusesBombs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			_, err := archive.Unpack(t.Context(), bytes.NewReader(c.data), dir, archive.Limits{})
+			_, err := unpack(t.Context(), bytes.NewReader(c.data), dir, unpackLimits{})
 			if api.CodeOf(err) != c.code {
 				t.Fatalf("code %q, want %q: %v", api.CodeOf(err), c.code, err)
 			}
@@ -211,7 +210,7 @@ func TestUnpackRefusesBombs(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := archive.Unpack(ctx, bytes.NewReader(zeros), t.TempDir(), archive.Limits{}); !errors.Is(err, context.Canceled) {
+	if _, err := unpack(ctx, bytes.NewReader(zeros), t.TempDir(), unpackLimits{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
 }
@@ -288,18 +287,18 @@ func (h *headers) Read(p []byte) (int, error) {
 func TestUnpackBoundsWhatItCannotCount(t *testing.T) {
 	for name, c := range map[string]struct {
 		archive io.Reader
-		limits  archive.Limits
+		limits  unpackLimits
 		want    string
 	}{
-		"directories": {&headers{}, archive.Limits{}, "names of the archive's directories"},
-		"entries":     {&headers{}, archive.Limits{Entries: 5000}, "more than 5000 entries"},
-		"headers":     {globalHeaders(), archive.Limits{Size: api.MiB, Entries: 1000}, "when it is decompressed"},
+		"directories": {&headers{}, unpackLimits{}, "names of the archive's directories"},
+		"entries":     {&headers{}, unpackLimits{Entries: 5000}, "more than 5000 entries"},
+		"headers":     {globalHeaders(), unpackLimits{Size: api.MiB, Entries: 1000}, "when it is decompressed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var before, after goruntime.MemStats
 			goruntime.GC()
 			goruntime.ReadMemStats(&before)
-			_, err := archive.Unpack(t.Context(), c.archive, t.TempDir(), c.limits)
+			_, err := unpack(t.Context(), c.archive, t.TempDir(), c.limits)
 			goruntime.ReadMemStats(&after)
 			if api.CodeOf(err) != api.CodeExhausted || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("code %q, want exhausted with %q: %v", api.CodeOf(err), c.want, err)
@@ -343,7 +342,7 @@ func TestUnpackTellsContentByTime(t *testing.T) {
 	for _, text := range []string{"one", "two", "eno"} {
 		dir := t.TempDir()
 		data := tarball(t, entry{tar.Header{Name: "f", ModTime: when}, text})
-		if _, err := archive.Unpack(t.Context(), bytes.NewReader(data), dir, archive.Limits{}); err != nil {
+		if _, err := unpack(t.Context(), bytes.NewReader(data), dir, unpackLimits{}); err != nil {
 			t.Fatal(err)
 		}
 		info, err := os.Stat(filepath.Join(dir, "f"))
@@ -405,14 +404,14 @@ func FuzzUnpack(f *testing.F) {
 		f.Add(packed(f, packGzip, plain))
 		f.Add(packed(f, packZstd, plain))
 	}
-	limits := archive.Limits{Size: api.MiB, Entries: 100}
+	limits := unpackLimits{Size: api.MiB, Entries: 100}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		parent := t.TempDir()
 		dir := filepath.Join(parent, "in")
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		_, err := archive.Unpack(t.Context(), bytes.NewReader(data), dir, limits)
+		_, err := unpack(t.Context(), bytes.NewReader(data), dir, limits)
 		if err != nil && api.CodeOf(err) != api.CodeInvalid && api.CodeOf(err) != api.CodeExhausted {
 			t.Errorf("code %q: %v", api.CodeOf(err), err)
 		}
@@ -424,7 +423,7 @@ func FuzzUnpack(f *testing.F) {
 }
 
 // checkUnpacked checks the types, the number and the size of the unpacked files.
-func checkUnpacked(t *testing.T, dir string, limits archive.Limits) {
+func checkUnpacked(t *testing.T, dir string, limits unpackLimits) {
 	t.Helper()
 	entries, size := 0, int64(0)
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

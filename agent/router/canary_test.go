@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"slipway/agent/router/canary"
+	"slipway/agent/router/routes"
 	"slipway/api"
 )
 
@@ -43,7 +43,7 @@ func TestCanary(t *testing.T) {
 		}
 		resp.Body.Close()
 		for _, set := range resp.Cookies() {
-			if set.Name == canary.Cookie {
+			if set.Name == routes.CanaryCookie {
 				c = set
 			}
 		}

@@ -31,13 +31,12 @@
 // # The path of a request
 //
 // net/http parses it (HTTP/1.1, HTTP/2 over TLS or with prior knowledge) and enforces the limits. When a client sends
-// more simple requests over the same HTTP/1.1 connection, package persistent does this in less time. serve.go answers
-// the questions of certificate authorities (package challenges), and finds the route of every other request (package
-// routes). Package web does what the service of the route asks for besides, such as checks of passwords and limits.
-// forward.go chooses a target and decides about retries. Before that, a request for a paused service waits (package
-// pause). upstream.go writes the request and copies the response over a pooled connection, in the same goroutine.
-// Upgrades continue in upgrade.go. gRPC goes to the process as cleartext HTTP/2, through httputil.ReverseProxy in
-// grpc.go.
+// more simple requests over the same HTTP/1.1 connection, package http1 does this in less time. serve.go answers the
+// challenges of CAs (package certificates), and finds the route of every other request (package routes). Package web
+// does what the service of the route asks for besides, such as checks of passwords and limits. forward.go chooses a
+// target and decides about retries. Before that, a request for a paused service waits (routes/pause.go). upstream.go
+// writes the request and copies the response over a pooled connection, in the same goroutine. Upgrades continue in
+// upgrade.go. gRPC goes to the process as cleartext HTTP/2, through httputil.ReverseProxy in grpc.go.
 //
 // # Control protocol
 //
@@ -61,7 +60,7 @@
 //
 // Run starts one per listener, one that removes drained targets, and one that closes idle connections and reloads
 // certificates. It returns when all of them and every connection have ended. A request with a body too large to buffer
-// has a second goroutine, which the first waits for, and so has an upgraded connection. Package persistent has one that
+// has a second goroutine, which the first waits for, and so has an upgraded connection. Package http1 has one that
 // notices clients which leave.
 //
 // Only package agent and cmd/slipwayd import this package.

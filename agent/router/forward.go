@@ -7,9 +7,8 @@ import (
 	"os"
 	"time"
 
-	"slipway/agent/router/canary"
 	"slipway/agent/router/clients"
-	"slipway/agent/router/heads"
+	"slipway/agent/router/http1"
 	"slipway/agent/router/routes"
 	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
@@ -33,7 +32,7 @@ type proxyRequest struct {
 	cookies []string
 	// number is that of the client, and counter counts the request, while clients are divided between releases.
 	number, numberCookie string
-	counter              *canary.Counter
+	counter              *routes.CanaryCounter
 	// status is the status that the client got, or 0 before the response. For a gRPC call that has ended, it is the one
 	// that means the same as the status of the call.
 	status int
@@ -115,7 +114,7 @@ func (f *proxyRequest) side() *routes.Route {
 		return f.route
 	}
 	if f.number == "" {
-		f.number, f.numberCookie = canary.Client(f.r, f.client.Proto == "https")
+		f.number, f.numberCookie = routes.CanaryClient(f.r, f.client.Proto == "https")
 	}
 	if f.numberCookie != "" {
 		f.cookies = []string{f.numberCookie}
@@ -215,7 +214,7 @@ const statusClientGone = 499
 func (f *proxyRequest) abort(fail *failure) {
 	if !fail.client && !f.gone {
 		f.route.Metrics.Cut.Inc()
-		f.router.failures.Note(f.route.Key, f.status, fail.err)
+		f.router.failures.note(f.route.Key, f.status, fail.err)
 		f.broken = true
 	}
 	panic(http.ErrAbortHandler)
@@ -227,10 +226,10 @@ func (f *proxyRequest) fail(fail *failure) {
 	if isTimeout(fail.err) && !fail.dial {
 		status, text = http.StatusGatewayTimeout, "the app did not answer in time"
 	}
-	if bad, ok := errors.AsType[heads.Malformed](fail.err); ok {
+	if bad, ok := errors.AsType[http1.Malformed](fail.err); ok {
 		text = "the app sent a " + bad.Error()
 	}
-	f.router.failures.Note(f.route.Key, status, fail.err)
+	f.router.failures.note(f.route.Key, status, fail.err)
 	f.refuse(status, text)
 }
 

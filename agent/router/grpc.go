@@ -14,10 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"slipway/agent/router/heads"
+	"slipway/agent/router/http1"
 	"slipway/agent/router/targets"
-
-	"slipway/agent/router/replay"
 )
 
 // newGRPCTransport returns the transport for cleartext HTTP/2 to processes.
@@ -94,7 +92,7 @@ const (
 type grpcCall struct {
 	*proxyRequest
 	host string
-	sent *replay.Buffer // the request body; nil if there is none
+	sent *replayBuffer // the request body; nil if there is none
 	// response is nil until it begins.
 	response *http.Response
 
@@ -123,7 +121,7 @@ func (g *grpcCall) updateIdle(change func()) {
 func (g *grpcCall) rewrite(p *httputil.ProxyRequest) {
 	p.Out.URL.Scheme = "http"
 	p.Out.Host = p.In.Host
-	heads.SetForwarded(p.Out.Header, g.client)
+	http1.SetForwarded(p.Out.Header, g.client)
 	g.web.Identify(p.Out.Header)
 }
 
@@ -131,7 +129,7 @@ func (g *grpcCall) rewrite(p *httputil.ProxyRequest) {
 // streams that the server refused, for example because it closes connections after a while (GOAWAY, RFC 9113 §6.8).
 func (g *grpcCall) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Body != nil {
-		g.sent = replay.New(&watchedBody{req.Body, g, toTarget}, replayBodyMax)
+		g.sent = newReplay(&watchedBody{req.Body, g, toTarget}, replayBodyMax)
 	}
 	g.updateIdle(func() { g.requestDone = req.Body == nil })
 	for {
@@ -141,10 +139,10 @@ func (g *grpcCall) RoundTrip(req *http.Request) (*http.Response, error) {
 		out.URL = &u
 		if g.sent != nil {
 			var err error
-			if out.Body, err = g.sent.Body(); err != nil {
+			if out.Body, err = g.sent.body(); err != nil {
 				return nil, err
 			}
-			out.GetBody = g.sent.Body
+			out.GetBody = g.sent.body
 		}
 		resp, err := g.router.grpc.RoundTrip(&out)
 		if err == nil {
@@ -165,7 +163,7 @@ func (g *grpcCall) RoundTrip(req *http.Request) (*http.Response, error) {
 func (g *grpcCall) answered(resp *http.Response) error {
 	g.status, g.wroteHeader, g.response = resp.StatusCode, true, resp
 	if g.sent != nil {
-		g.sent.Stop()
+		g.sent.stop()
 	}
 	g.updateIdle(func() { g.replied = true })
 	resp.Body = &watchedBody{resp.Body, g, toClient}

@@ -12,20 +12,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"slipway/agent/router/metrics"
-	"slipway/agent/router/routes"
-	"slipway/agent/router/targets"
-
 	"golang.org/x/sync/errgroup"
 
 	"slipway/agent/router/accesslog"
 	"slipway/agent/router/balancers"
 	"slipway/agent/router/certificates"
 	"slipway/agent/router/clients"
-	"slipway/agent/router/failures"
-	"slipway/agent/router/pause"
-	"slipway/agent/router/persistent"
-	"slipway/agent/router/traffic"
+	"slipway/agent/router/http1"
+	"slipway/agent/router/routes"
+	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
 	"slipway/api"
 )
@@ -41,7 +36,7 @@ type Router struct {
 	grpc      *http.Transport
 	compiler  routes.Compiler
 	counters  counters
-	failures  *failures.Log
+	failures  *failureLog
 	logs      *accesslog.Logs
 	// table is the route table that new requests use.
 	table atomic.Pointer[routes.Table]
@@ -51,7 +46,7 @@ type Router struct {
 	drainWake chan struct{}
 	clients   *clients.Set
 	// persistent serves most requests of clients that send more than one.
-	persistent *persistent.Server
+	persistent *http1.Server
 	// tunnels counts upgraded connections, which http.Server does not wait for.
 	tunnels sync.WaitGroup
 	// handedOver is closed when another router has taken over the listeners; Run then ends.
@@ -81,7 +76,7 @@ func New(cfg Config) (*Router, error) {
 		return nil, err
 	}
 	settled := make(chan struct{}, 1)
-	m, err := metrics.New(cfg.Registry)
+	m, err := routes.NewMetrics(cfg.Registry)
 	if err != nil {
 		return nil, fmt.Errorf("router: register metrics: %w", err)
 	}
@@ -94,11 +89,11 @@ func New(cfg Config) (*Router, error) {
 		grpc:   newGRPCTransport(),
 		compiler: routes.Compiler{Sticky: cfg.StickyKey, DrainWake: settled, Metrics: m, Web: web.New(logs),
 			Woken: make(chan struct{}, 1)},
-		failures: failures.New(cfg.Logger),
+		failures: newFailureLog(cfg.Logger),
 		clients: clients.New(clients.Config{
 			Max: cfg.bounds.clients, Stall: cfg.bounds.stall, HeaderRead: cfg.bounds.headerRead, Proxies: cfg.TrustedProxies,
 		}),
-		persistent: persistent.New(cfg.bounds.first, cfg.KeepAlive),
+		persistent: http1.NewServer(cfg.bounds.first, cfg.KeepAlive),
 		drainWake:  settled,
 		handedOver: make(chan struct{}),
 		known:      make(map[targets.ID]*targets.Target),
@@ -166,9 +161,9 @@ func (r *Router) Run(ctx context.Context) error {
 	background.Go(func() { r.sweepLoop(loops) })
 	background.Go(func() { r.balancers.Run(loops) })
 	background.Go(func() { r.logs.Run(loops) })
-	background.Go(func() { traffic.Report(loops, r.changed, r.compiler.Canaries.Total, r.compiler.Traffic.Total) })
+	background.Go(func() { routes.ReportTraffic(loops, r.changed, r.compiler.Canaries.Total, r.compiler.Traffic.Total) })
 	background.Go(func() {
-		pause.Call(loops, r.compiler.Woken, func() pause.Gates { return r.table.Load().Asleep }, r.changed)
+		routes.HeldCall(loops, r.compiler.Woken, func() routes.Gates { return r.table.Load().Asleep }, r.changed)
 	})
 	if p := r.predecessor.Load(); p != nil {
 		background.Go(func() { r.watchPredecessor(loops, p) })
@@ -293,7 +288,7 @@ func (r *Router) sweepLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-sweep.C:
-			r.failures.Sweep(now)
+			r.failures.sweep(now)
 			for _, tg := range r.table.Load().Targets {
 				tg.Sweep(now.Add(-targets.IdleMax))
 			}

@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"slipway/agent/router/clients"
-	"slipway/agent/router/heads"
-	"slipway/agent/router/hosts"
-	"slipway/agent/router/redirects"
+	"slipway/agent/router/http1"
 	"slipway/agent/router/routes"
 	"slipway/api"
 )
@@ -29,12 +27,12 @@ func (r *Router) answer(w http.ResponseWriter, req *http.Request) {
 	if r.replaced.Load() || !req.ProtoAtLeast(1, 1) || len(req.TransferEncoding) > 0 {
 		w.Header()["Connection"] = []string{"close"}
 	}
-	host, ok := hosts.Normal(req.Host)
+	host, ok := routes.NormalHost(req.Host)
 	if req.Host == "" && req.URL.Path == HealthPath { // HTTP/1.0, which some load balancers still use
 		r.unrouted(w, req, r.table.Load(), host)
 		return
 	}
-	if !ok || !heads.WellFormed(req) {
+	if !ok || !http1.WellFormed(req) {
 		refuse(w, http.StatusBadRequest, "malformed request")
 		return
 	}
@@ -93,7 +91,7 @@ func (f *proxyRequest) serve(host string) {
 			return
 		}
 		f.refuse(http.StatusServiceUnavailable, "no process of "+f.route.Key.String()+" is ready")
-		f.router.failures.Note(f.route.Key, f.status, errNoTarget)
+		f.router.failures.note(f.route.Key, f.status, errNoTarget)
 		return
 	}
 	if f.route.Scheme == api.SchemeGRPC {
@@ -124,7 +122,7 @@ var errNoTarget = api.Errorf(api.CodeUnavailable, "the route has no targets")
 
 // redirect sends the client to the same URL over HTTPS, or on the host that the route leads to.
 func (f *proxyRequest) redirect(host string) {
-	to := redirects.Target{Secure: f.router.httpsPort != 0, Host: host, Port: f.router.httpsPort}
+	to := redirectTarget{Secure: f.router.httpsPort != 0, Host: host, Port: f.router.httpsPort}
 	if r := f.route.Moved; r != nil {
 		to.Host, to.Status = r.To, r.Status
 		to.Secure = f.client.Proto == "https" || to.Secure && f.route.Redirect
@@ -184,7 +182,7 @@ func (r *Router) sameRoute(t *routes.Table, name, host string, rt *routes.Route)
 	if name == "" || name == host {
 		return true
 	}
-	name, ok := hosts.Normal(name)
+	name, ok := routes.NormalHost(name)
 	if !ok || name == host || t.Find(name) == rt {
 		return ok
 	}

@@ -3,7 +3,7 @@ package router
 import (
 	"crypto/tls"
 
-	"slipway/agent/router/hosts"
+	"slipway/agent/router/routes"
 	"slipway/api"
 )
 
@@ -14,7 +14,7 @@ func (r *Router) tlsConfig() *tls.Config {
 	r.certs.ShareSessions(all)
 	first := all.Clone()
 	first.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		host, _ := hosts.Normal(hello.ServerName)
+		host, _ := routes.NormalHost(hello.ServerName)
 		if answer := r.table.Load().Challenges.TLS(hello, host); answer != nil {
 			return answer, nil
 		}
@@ -25,7 +25,7 @@ func (r *Router) tlsConfig() *tls.Config {
 
 // certificate returns the certificate for a handshake.
 func (r *Router) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if host, ok := hosts.Normal(hello.ServerName); ok {
+	if host, ok := routes.NormalHost(hello.ServerName); ok {
 		if cert := r.certs.Find(host); cert != nil {
 			return cert, nil
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"slipway/agent/router/heads"
+	"slipway/agent/router/http1"
 	"slipway/agent/router/targets"
 	"slipway/agent/router/tunnels"
 )
@@ -16,10 +16,10 @@ import (
 // switchProtocols completes the client's upgrade and copies bytes in both directions. It returns when one side closes
 // the connection, when both were silent for longer than the route allows, or when the drain limit of the target has
 // passed.
-func (x *exchange) switchProtocols(c *targets.Conn, h heads.Response) error {
+func (x *exchange) switchProtocols(c *targets.Conn, h http1.Response) error {
 	header := h.Fields.Header()
 	if x.upgrade == "" || !strings.EqualFold(strings.Join(header["Upgrade"], ","), x.upgrade) {
-		return heads.Malformed("status 101 that was not asked for")
+		return http1.Malformed("status 101 that was not asked for")
 	}
 	if x.cookies != nil {
 		header["Set-Cookie"] = append(header["Set-Cookie"], x.cookies...)
@@ -46,8 +46,8 @@ func (x *exchange) switchProtocols(c *targets.Conn, h heads.Response) error {
 	if _, err := io.ReadFull(rw.Reader, early); err != nil {
 		return fmt.Errorf("take over what the client has said: %w", err)
 	}
-	if t.Run(heads.Switching(header), io.MultiReader(bytes.NewReader(early), client), c.Reader) {
-		x.router.failures.Note(x.route.Key, h.Status,
+	if t.Run(http1.Switching(header), io.MultiReader(bytes.NewReader(early), client), c.Reader) {
+		x.router.failures.note(x.route.Key, h.Status,
 			fmt.Errorf("nobody spoke on an upgraded connection for %s; websocketTimeout in the manifest sets another limit",
 				limits.Idle))
 	}

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"slipway/agent/router/heads"
-	"slipway/agent/router/scratch"
+	"slipway/agent/router/http1"
+	"slipway/agent/router/sockets"
 	"slipway/agent/router/targets"
 )
 
@@ -60,8 +60,8 @@ func (u *upload) body() error {
 	if chunked {
 		w = httputil.NewChunkedWriter(u.c)
 	}
-	buf := scratch.Get()
-	defer scratch.Put(buf)
+	buf := sockets.GetBuffer()
+	defer sockets.PutBuffer(buf)
 	for p := (*buf)[:cap(*buf)]; ; {
 		u.extend() // the client has until then to send more
 		n, err := u.x.r.Body.Read(p)
@@ -106,7 +106,7 @@ func (u *upload) end(chunks io.Closer) error {
 	if err := chunks.Close(); err != nil {
 		return err
 	}
-	_, err := u.c.Write(heads.Trailer(u.x.r.Trailer))
+	_, err := u.c.Write(http1.Trailer(u.x.r.Trailer))
 	return err
 }
 

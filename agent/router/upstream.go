@@ -12,11 +12,10 @@ import (
 	"time"
 
 	"slipway/agent/router/clients"
-	"slipway/agent/router/compress"
-	"slipway/agent/router/heads"
-	"slipway/agent/router/persistent"
-	"slipway/agent/router/scratch"
+	"slipway/agent/router/http1"
+	"slipway/agent/router/sockets"
 	"slipway/agent/router/targets"
+	"slipway/agent/router/web"
 )
 
 // exchange sends one request to a target over HTTP/1.1 and copies its response to the client. The request's goroutine
@@ -31,20 +30,20 @@ type exchange struct {
 	kept     []byte
 	streamed bool
 	sent     bool
-	expects  bool             // the client sent Expect: 100-continue
-	buf      *[]byte          // scratch buffer, for the head and then for copying
-	stall    *time.Timer      // times out an HTTP/2 client that stops reading; nil until needed
-	last     *writeDeadline   // the write deadline that stall sets
-	coder    *compress.Writer // compresses the response; nil if it stays as it is
+	expects  bool            // the client sent Expect: 100-continue
+	buf      *[]byte         // scratch buffer, for the head and then for copying
+	stall    *time.Timer     // times out an HTTP/2 client that stops reading; nil until needed
+	last     *writeDeadline  // the write deadline that stall sets
+	coder    *web.Compressor // compresses the response; nil if it stays as it is
 }
 
 // exchange sends the request to the acquired target, and retries with others if that fails early.
 func (f *proxyRequest) exchange(host string) {
-	x := &exchange{proxyRequest: f, control: http.NewResponseController(f.w), upgrade: heads.Upgrade(f.r)}
-	x.buf = scratch.Get()
-	defer scratch.Put(x.buf)
+	x := &exchange{proxyRequest: f, control: http.NewResponseController(f.w), upgrade: http1.Upgrade(f.r)}
+	x.buf = sockets.GetBuffer()
+	defer sockets.PutBuffer(x.buf)
 	defer x.endStall()
-	heads.DropListed(f.r.Header)
+	http1.DropListed(f.r.Header)
 	f.web.Identify(f.r.Header)
 	if fail := x.keepBody(); fail != nil {
 		f.send(host, func(bool) *failure { return fail })
@@ -55,7 +54,7 @@ func (f *proxyRequest) exchange(host string) {
 
 // keepBody buffers a small body, unless the client waits for the process to accept it (100-continue).
 func (x *exchange) keepBody() *failure {
-	x.expects = heads.Expects(x.r)
+	x.expects = http1.Expects(x.r)
 	switch n := x.r.ContentLength; {
 	case n == 0:
 		return nil
@@ -75,7 +74,7 @@ func (x *exchange) keepBody() *failure {
 
 // try sends the request once.
 func (x *exchange) try(fresh bool) *failure {
-	to := heads.Request{Request: x.r, Client: x.client, Upgrade: x.upgrade, Expects: x.expects}
+	to := http1.Request{Request: x.r, Client: x.client, Upgrade: x.upgrade, Expects: x.expects}
 	head := to.Append((*x.buf)[:0])
 	*x.buf = head[:0]
 	ctx := x.r.Context()
@@ -119,7 +118,7 @@ func (x *exchange) sendOver(c *targets.Conn, head []byte) (err error) {
 
 // closeWithClient closes the connection to the process if the client leaves, until the caller calls stop.
 func (x *exchange) closeWithClient(c *targets.Conn) (stop func() bool) {
-	if w, ok := x.w.(*persistent.Response); ok {
+	if w, ok := x.w.(*http1.ResponseWriter); ok {
 		return w.CloseWithClient(c)
 	}
 	return context.AfterFunc(x.r.Context(), func() { c.Close() })
@@ -190,7 +189,7 @@ func (x *exchange) judge(c *targets.Conn, err error) *failure {
 			x.target.Reuse.Record(0, false) // closed by the process just after the check
 		}
 		fail.retryable = early.Unsent || x.repeatable() && !isTimeout(fail.err)
-	} else if _, bad := errors.AsType[heads.Malformed](err); bad && c.Reused {
+	} else if _, bad := errors.AsType[http1.Malformed](err); bad && c.Reused {
 		x.target.Reuse.Disable(time.Now()) // may be the rest of the previous response
 		fail.retryable = x.repeatable()
 	}
@@ -202,10 +201,10 @@ func (x *exchange) repeatable() bool { return !x.wroteHeader && !x.sent && idemp
 
 // respond reads the response and copies it to the client. keep reports whether the connection can be reused.
 func (x *exchange) respond(c *targets.Conn, up *upload) (keep bool, err error) {
-	var h heads.Response
+	var h http1.Response
 	for {
-		if h, err = heads.ReadResponse(&c.Reader); err != nil {
-			if _, bad := errors.AsType[heads.Malformed](err); bad {
+		if h, err = http1.ReadResponse(&c.Reader); err != nil {
+			if _, bad := errors.AsType[http1.Malformed](err); bad {
 				return false, err
 			}
 			return false, targets.EarlyError{Err: err}
@@ -238,7 +237,7 @@ func (x *exchange) respond(c *targets.Conn, up *upload) (keep bool, err error) {
 }
 
 // forwardInterim forwards an interim (1xx) response, except a 100, which the start of the upload has already sent.
-func (x *exchange) forwardInterim(h heads.Response) {
+func (x *exchange) forwardInterim(h http1.Response) {
 	if h.Status == http.StatusContinue || x.r.ProtoMajor == 1 && x.r.ProtoMinor == 0 {
 		return
 	}
@@ -249,9 +248,9 @@ func (x *exchange) forwardInterim(h heads.Response) {
 }
 
 // writeHead sends the client the status and headers of the response.
-func (x *exchange) writeHead(h heads.Response, up *upload) {
+func (x *exchange) writeHead(h http1.Response, up *upload) {
 	header := x.w.Header()
-	if w, ok := x.w.(*persistent.Response); ok && len(header) == 0 && x.cookies == nil {
+	if w, ok := x.w.(*http1.ResponseWriter); ok && len(header) == 0 && x.cookies == nil {
 		x.status, x.wroteHeader = h.Status, true
 		w.Forward(h)
 		return
@@ -348,7 +347,7 @@ func (x *exchange) copyStream(c *targets.Conn, chunked bool) error {
 }
 
 func (x *exchange) copyTrailer(c *targets.Conn) error {
-	trailer, err := heads.ReadTrailer(c.Reader)
+	trailer, err := http1.ReadTrailer(c.Reader)
 	if err != nil {
 		return fmt.Errorf("within the trailer: %w", noEOF(err))
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"slipway/agent/drains"
+	"slipway/agent/logdrains"
 	"slipway/agent/logs"
 	"slipway/api"
 	"slipway/api/pb"
@@ -36,7 +36,7 @@ func TestLinesSurviveRestarts(t *testing.T) {
 	defer store.Close()
 	run := func() (stop func()) {
 		ctx, cancel := context.WithCancel(context.Background())
-		node, ended := drains.New(store, "node-1", slog.New(slog.NewTextHandler(t.Output(), nil))), make(chan struct{})
+		node, ended := logdrains.New(store, "node-1", slog.New(slog.NewTextHandler(t.Output(), nil))), make(chan struct{})
 		node.Set(&pb.Drains{Drain: [][]byte{pb.Marshal(api.DrainAssignment{
 			Name: "logs", Version: 1, Created: time.Unix(1, 0), Target: api.DrainTarget{URL: fmt.Sprint("syslog+tcp://127.0.0.1:", s.port)},
 		})}})

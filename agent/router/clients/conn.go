@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"slipway/agent/router/scratch"
 	"slipway/agent/router/sockets"
 )
 
@@ -96,8 +95,8 @@ func (c *conn) Close() error {
 // discardInput discards what the client still sends, until it closes its side (RFC 9112 §9.6) or the linger limits
 // pass.
 func (c *conn) discardInput() {
-	buf := scratch.Get()
-	defer scratch.Put(buf)
+	buf := sockets.GetBuffer()
+	defer sockets.PutBuffer(buf)
 	for end := time.Now().Add(lingerTotal); ; {
 		now := time.Now()
 		_ = c.SetReadDeadline(now.Add(min(lingerStall, end.Sub(now))))

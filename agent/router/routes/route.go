@@ -6,12 +6,8 @@ import (
 	"net/netip"
 	"time"
 
-	"slipway/agent/router/canary"
 	"slipway/agent/router/clients"
-	"slipway/agent/router/metrics"
-	"slipway/agent/router/pause"
 	"slipway/agent/router/targets"
-	"slipway/agent/router/traffic"
 	"slipway/agent/router/web"
 	"slipway/api"
 )
@@ -41,16 +37,16 @@ type Route struct {
 	// the token for new cookies.
 	sessions map[string]*targets.Target
 	tokens   map[*targets.Target]string
-	Metrics  *metrics.Service
+	Metrics  *ServiceMetrics
 	// Moved is set if the route only redirects to another host, Gate while its service is paused, and Asleep while it has
 	// no copy and a request starts one.
 	Moved        *api.Redirect
-	Gate, Asleep *pause.Gate
+	Gate, Asleep *Gate
 	// Traffic counts the requests; nil for none.
-	Traffic *traffic.Counter
+	Traffic *TrafficCounter
 	Web     *web.Options // nil if the service asks for nothing
 	// Split is set while clients are divided between two releases. sides have the targets of the old and the new one.
-	Split *canary.Split
+	Split *Split
 	sides [2]*Route
 	// part is set for the sides: sessions has the targets of both.
 	part bool
@@ -104,7 +100,7 @@ func (rt *Route) add(tg *targets.Target, keys [][]byte) {
 }
 
 // divide divides the targets between two releases; nil leaves them together.
-func (rt *Route) divide(s *canary.Split) {
+func (rt *Route) divide(s *Split) {
 	if s == nil {
 		return
 	}

@@ -1,5 +1,6 @@
 // Package routes compiles the route table that the agent sends, so that a request quickly finds its route, and chooses
-// the process that gets it.
+// the process that gets it. It also has what a route keeps from one table to the next: its canary, the requests that it
+// holds while its service is paused or asleep, and its counters.
 package routes
 
 import (
@@ -9,13 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"slipway/agent/router/canary"
-	"slipway/agent/router/challenges"
-	"slipway/agent/router/hosts"
-	"slipway/agent/router/metrics"
-	"slipway/agent/router/pause"
+	"slipway/agent/router/certificates"
 	"slipway/agent/router/targets"
-	"slipway/agent/router/traffic"
 	"slipway/agent/router/web"
 	"slipway/api"
 )
@@ -31,9 +27,9 @@ type Table struct {
 	// Drains has the longest drain limit among the routes of each target.
 	Drains map[targets.ID]time.Duration
 	// Challenges has the answers for certificate authorities.
-	Challenges challenges.Answers
+	Challenges certificates.Challenges
 	// Gates hold the requests for paused services, and Asleep those for services without a copy that get one then.
-	Gates, Asleep pause.Gates
+	Gates, Asleep Gates
 }
 
 // Find returns the route of a normalised host, or nil. An exact name takes precedence over a wildcard.
@@ -54,10 +50,10 @@ func (t *Table) Find(host string) *Route {
 type Compiler struct {
 	Sticky    []byte          // signs session cookies while a table has no key
 	DrainWake chan<- struct{} // see targets.New
-	Metrics   *metrics.Set
+	Metrics   *Metrics
 	Web       *web.Set
-	Canaries  canary.Set
-	Traffic   traffic.Set
+	Canaries  Canaries
+	Traffic   Traffic
 	Woken     chan struct{} // see pause.Call
 }
 
@@ -77,7 +73,7 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 	keys := append(slices.Clip(spec.StickyKeys), c.Sticky)
 	var problems []string
 	problem := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
-	t.Challenges = challenges.New(spec.Challenges, problem)
+	t.Challenges = certificates.NewChallenges(spec.Challenges, problem)
 	if before == nil {
 		before = &Table{}
 	}
@@ -131,7 +127,7 @@ func (t *Table) addHost(host string, rt *Route, problem func(string, ...any)) {
 	if wild {
 		names = t.wildcards
 	}
-	name, ok := hosts.Normal(name)
+	name, ok := NormalHost(name)
 	if !ok {
 		problem("%s: host %q is not a name", rt.Key, host)
 		return

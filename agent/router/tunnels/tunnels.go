@@ -10,8 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"slipway/agent/router/frames"
-	"slipway/agent/router/scratch"
+	"slipway/agent/router/sockets"
 )
 
 // The directions of a tunnel.
@@ -43,15 +42,15 @@ type end struct {
 
 	mu sync.Mutex
 
-	frames *frames.Frames // nil unless the protocol is WebSocket
-	closed bool           // a close frame was sent; nothing may follow it
+	frames *frames // nil unless the protocol is WebSocket
+	closed bool    // a close frame was sent; nothing may follow it
 }
 
 // New returns a tunnel between two connections, which now speak the given protocol.
 func New(protocol string, client, target net.Conn, limits Limits) *Tunnel {
 	t := &Tunnel{limits: limits}
-	t.ends[toClient] = end{conn: client, frames: frames.New(protocol)}
-	t.ends[toTarget] = end{conn: target, frames: frames.New(protocol)}
+	t.ends[toClient] = end{conn: client, frames: newFrames(protocol)}
+	t.ends[toTarget] = end{conn: target, frames: newFrames(protocol)}
 	return t
 }
 
@@ -72,8 +71,8 @@ func (t *Tunnel) Run(head []byte, client, target io.Reader) (silent bool) {
 
 // copyTo copies in one direction. src reads from the connection that the other direction writes to.
 func (t *Tunnel) copyTo(direction int, src io.Reader) {
-	buf := scratch.Get()
-	defer scratch.Put(buf)
+	buf := sockets.GetBuffer()
+	defer sockets.PutBuffer(buf)
 	p := (*buf)[:cap(*buf)]
 	from := t.ends[1-direction].conn
 	for {
@@ -114,7 +113,7 @@ func (e *end) write(p []byte, stall time.Duration) bool {
 	if _, err := e.conn.Write(p); err != nil {
 		return false
 	}
-	e.frames.Track(p)
+	e.frames.track(p)
 	return true
 }
 
@@ -141,8 +140,8 @@ func (t *Tunnel) GoAway() {
 		// The deadline makes a blocked writer release the lock.
 		_ = e.conn.SetWriteDeadline(time.Now().Add(closeMax))
 		e.mu.Lock()
-		if e.frames.AtBoundary() && !e.closed {
-			_, _ = e.conn.Write(frames.Close(i == toTarget))
+		if e.frames.atBoundary() && !e.closed {
+			_, _ = e.conn.Write(closeFrame(i == toTarget))
 		}
 		e.closed = true
 		e.mu.Unlock()

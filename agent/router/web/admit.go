@@ -13,14 +13,14 @@ import (
 // reason. bounded means that the size of the body counts; a gRPC call may be an endless stream of messages.
 func (e *Exchange) Admit(client string, bounded bool) (status int, text string) {
 	if e.options.rate != nil {
-		if wait := e.options.rate.Take(client, time.Now()); wait > 0 {
+		if wait := e.options.rate.take(client, time.Now()); wait > 0 {
 			e.retry = int(math.Ceil(wait.Seconds()))
 			return http.StatusTooManyRequests, fmt.Sprintf("too many requests from your address; try again in %d s", e.retry)
 		}
 	}
 	if users := e.options.users; users != nil {
 		user, password, given := e.request.BasicAuth()
-		if !given || !users.Check(e.request.Context(), user, password) {
+		if !given || !users.check(e.request.Context(), user, password) {
 			e.unknown = true
 			return http.StatusUnauthorized, "this needs a user name and a password"
 		}

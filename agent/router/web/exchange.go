@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"slipway/agent/router/accesslog"
-	"slipway/agent/router/compress"
 )
 
 // Exchange is one request with its response. It is the http.ResponseWriter for the response.
@@ -75,15 +74,15 @@ func (e *Exchange) Write(p []byte) (int, error) {
 
 // Compress decides whether the response is compressed, and changes its headers to match. It returns the writer for the
 // body, or nil if that stays as it is.
-func (e *Exchange) Compress(status int, h http.Header) *compress.Writer {
+func (e *Exchange) Compress(status int, h http.Header) *Compressor {
 	if e == nil || !e.options.spec.Compress {
 		return nil
 	}
-	coding := compress.Decide(e.request, status, h)
+	coding := decideCompression(e.request, status, h)
 	if coding == "" || e.request.Method == http.MethodHead {
 		return nil
 	}
-	return compress.New(e, coding)
+	return newCompressor(e, coding)
 }
 
 // End ends the exchange. The entry says what only the router knows.

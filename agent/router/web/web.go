@@ -8,9 +8,6 @@ import (
 	"reflect"
 
 	"slipway/agent/router/accesslog"
-	"slipway/agent/router/logins"
-	"slipway/agent/router/pages"
-	"slipway/agent/router/rates"
 	"slipway/api"
 )
 
@@ -26,10 +23,10 @@ type Options struct {
 	key   api.ServiceKey
 	spec  api.HTTP
 	log   *accesslog.Log // nil for none
-	rate  *rates.Limiter // nil for none
-	users *logins.Users  // nil lets everybody
+	rate  *limiter       // nil for none
+	users *users         // nil lets everybody
 	// pages replace those of the router, by status; those of a class have 4 or 5.
-	pages map[int]*pages.Page
+	pages map[int]*Page
 }
 
 // New returns an empty set whose services log their requests.
@@ -43,12 +40,12 @@ func (s *Set) Of(key api.ServiceKey, spec *api.HTTP) *Options {
 	if old := s.known[key]; old != nil && reflect.DeepEqual(old.spec, *spec) {
 		return old
 	}
-	o := &Options{key: key, spec: *spec, users: logins.New(spec.Logins)}
+	o := &Options{key: key, spec: *spec, users: newUsers(spec.Logins)}
 	if spec.Log != "" {
 		o.log = s.logs.Of(key)
 	}
 	if spec.RateEvery > 0 {
-		o.rate = rates.New(spec.RateEvery, spec.RateBurst)
+		o.rate = newLimiter(spec.RateEvery, spec.RateBurst)
 	}
 	o.pages = compile(spec.Errors)
 	s.known[key] = o

@@ -1,0 +1,119 @@
+package routes
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"slipway/api"
+)
+
+// reportEvery is how often new counts are reported.
+const reportEvery = 5 * time.Second
+
+// Traffic has the counts of all such services. The zero value is ready to use.
+type Traffic struct {
+	mu     sync.Mutex
+	counts map[api.ServiceKey]*TrafficCounter
+}
+
+// TrafficCounter counts the requests for a service, and those that are open. A nil Counter counts nothing.
+type TrafficCounter struct {
+	requests atomic.Uint64
+	open     atomic.Int64
+}
+
+// Begin counts a request that has arrived.
+func (c *TrafficCounter) Begin() {
+	if c != nil {
+		c.requests.Add(1)
+		c.open.Add(1)
+	}
+}
+
+// End tells that a request, or the connection that it became, has ended.
+func (c *TrafficCounter) End() {
+	if c != nil {
+		c.open.Add(-1)
+	}
+}
+
+// Counter returns the counter of a route, or nil if its requests need not be counted. It continues to count where an
+// earlier table ended.
+func (s *Traffic) Counter(r *api.Route) *TrafficCounter {
+	if !r.CountRequests {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.counts[r.Key]
+	if c == nil {
+		c = &TrafficCounter{}
+		if s.counts == nil {
+			s.counts = map[api.ServiceKey]*TrafficCounter{}
+		}
+		s.counts[r.Key] = c
+	}
+	return c
+}
+
+// Keep forgets the counts of services that a table does not count.
+func (s *Traffic) Keep(t api.RouteTable) {
+	named := map[api.ServiceKey]bool{}
+	for i := range t.Routes {
+		named[t.Routes[i].Key] = t.Routes[i].CountRequests
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key := range s.counts {
+		if !named[key] {
+			delete(s.counts, key)
+		}
+	}
+}
+
+// Status returns how many requests were counted, by service. held returns how many wait for a copy.
+func (s *Traffic) Status(held func(api.ServiceKey) int) (out []api.ServiceRequests) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, c := range s.counts {
+		out = append(out,
+			api.ServiceRequests{Key: key, Requests: c.requests.Load(), Open: int(c.open.Load()), Held: held(key)})
+	}
+	slices.SortFunc(out, func(a, b api.ServiceRequests) int { return strings.Compare(a.Key.String(), b.Key.String()) })
+	return out
+}
+
+// Total returns how many requests were counted.
+func (s *Traffic) Total() (total uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.counts {
+		total += c.requests.Load()
+	}
+	return total
+}
+
+// ReportTraffic calls changed whenever one of the totals has changed, until ctx ends.
+func ReportTraffic(ctx context.Context, changed func(), totals ...func() uint64) {
+	tick := time.NewTicker(reportEvery)
+	defer tick.Stop()
+	for last := make([]uint64, len(totals)); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		news := false
+		for i, total := range totals {
+			now := total()
+			news, last[i] = news || now != last[i], now
+		}
+		if news {
+			changed()
+		}
+	}
+}
