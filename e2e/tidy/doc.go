@@ -1,3 +1,3 @@
-// Package tidy checks rules for the code that the compiler does not: which package may import which, what pure
-// packages must not use, one comment per package, and the size of functions and files.
+// Package tidy checks what protects the design and the compiler does not see: which package may import which, that pure
+// code has no effects, that released packages keep their names, and that tests keep to themselves.
 package tidy

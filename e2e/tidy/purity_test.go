@@ -91,12 +91,12 @@ func TestPureCodeDoesNothing(t *testing.T) {
 // TestEffectsAreFound adds an effect to a package that Apply calls, or that such a package calls.
 func TestEffectsAreFound(t *testing.T) {
 	for pkg, code := range map[string]string{
-		"raftstore/pools":   `import "time"; var _ = time.Now()`,
-		"raftstore/table":   `import clock "time"; var _ = clock.Now()`,
-		"raftstore/managed": `import "math/rand/v2"; var _ = rand.Int()`,
-		"api/pools":         `import "os/exec"; var _ = exec.Command("date")`,
-		"api":               `import "net/http"; var _, _ = http.Get("")`,
-		"api/pattern":       `func init() { go print() }`,
+		"raftstore/state":       `import "time"; var _ = time.Now()`,
+		"raftstore/state/table": `import clock "time"; var _ = clock.Now()`,
+		"api/managed":           `import "math/rand/v2"; var _ = rand.Int()`,
+		"api/pools":             `import "os/exec"; var _ = exec.Command("date")`,
+		"api":                   `import "net/http"; var _, _ = http.Get("")`,
+		"manifest/cron":         `func init() { go print() }`,
 	} {
 		added := &source{path: pkg + "/added.go", pkg: pkg, set: token.NewFileSet()}
 		var err error

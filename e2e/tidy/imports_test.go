@@ -1,0 +1,81 @@
+package tidy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// layer says which of our packages those below some folders may import, besides one another and those of api and
+// internal. Their tests may import everything.
+type layer struct{ folders, may, why string }
+
+// layers are all checked: a package in two of them obeys both.
+var layers = []layer{
+	{"api internal", "", "programs of others import api, and get all that it imports"},
+	{"manifest", "", "the CLI and programs of others read manifests without a rack"},
+	{"scheduler", "", "it decides from a view that it is given, so transcripts and what-if can run it"},
+	{"raftstore", "", "it stores what others decide"},
+	{"raftstore/state", "", "the simulator runs it without Raft or a disk"},
+	{"server/steps", "raftstore/state manifest/cron", "a step only reads the state and returns commands"},
+	{"server", "raftstore scheduler manifest", "a server reaches nodes only over their sessions"},
+	{"server/console server/convox", "manifest", "they call the API with the user's token, so they cannot skip its checks"},
+	{"agent", "runtime", "a node knows only what its assignments say"},
+	{"runtime", "", "another engine can take the place of containerd"},
+	{"agent/router", "runtime/logfmt", "it goes on serving while the agent and containerd are away"},
+	{"cmd/slipway", "manifest", "it is built for macOS and Windows too"},
+	{"cmd/sliplog", "runtime/logfmt", "one runs beside every container, so it must stay small"},
+}
+
+// awsSDK are the packages that may use the SDK of AWS.
+const awsSDK = "server/aws server/kms agent/ec2 internal/awsjson"
+
+func below(pkg, folders string) bool {
+	return slices.ContainsFunc(strings.Fields(folders), func(f string) bool { return within(pkg, f) })
+}
+
+// forbidden says why a package must not import a path, or "" if it may.
+func forbidden(pkg, path string) string {
+	ours, isOurs := strings.CutPrefix(path, "slipway/")
+	switch {
+	case within(pkg, "e2e"):
+		return ""
+	case within(path, "slipway/e2e"):
+		return "what is shipped needs nothing of the tests"
+	case within(path, "github.com/aws/aws-sdk-go-v2") && !below(pkg, awsSDK):
+		return "a rack works without AWS, and the SDK is a quarter of the daemon; only these use it: " + awsSDK
+	}
+	for _, l := range layers {
+		if isOurs && below(pkg, l.folders) && !below(ours, "api internal "+l.folders+" "+l.may) {
+			return l.why
+		}
+	}
+	return ""
+}
+
+func TestImports(t *testing.T) {
+	for _, s := range tree(t) {
+		for _, path := range s.imports() {
+			if why := forbidden(s.pkg, path); why != "" && !s.test {
+				t.Errorf("%s must not import %s: %s", s.path, path, why)
+			}
+		}
+	}
+}
+
+func TestWrongImportsAreFound(t *testing.T) {
+	for pkg, path := range map[string]string{
+		"api/client":           "slipway/manifest",
+		"raftstore/state":      "slipway/raftstore/codec",
+		"server/steps/rollout": "slipway/raftstore",
+		"server/console":       "slipway/server/control",
+		"server/control":       "slipway/agent/logs",
+		"agent/router/web":     "slipway/runtime",
+		"cmd/slipwayd":         "slipway/e2e/rig",
+		"server/backups":       "github.com/aws/aws-sdk-go-v2/aws",
+	} {
+		if forbidden(pkg, path) == "" {
+			t.Errorf("%s may import %s", pkg, path)
+		}
+	}
+}
