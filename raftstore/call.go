@@ -22,9 +22,11 @@ type call struct {
 	ended         bool // what still runs has nobody who confirms its reads
 }
 
-// runCall runs a call. At its end, confirm confirms what it has read in a term, if that is needed. An error means that the
-// answer of the call must not be used.
-func runCall(ctx context.Context, run func(context.Context), confirm func(ctx context.Context, term uint64) error) error {
+// runCall runs a call. At its end, confirm confirms what it has read in a term, if that is needed. An error means that
+// the answer of the call must not be used.
+func runCall(
+	ctx context.Context, run func(context.Context), confirm func(ctx context.Context, term uint64) error,
+) error {
 	c := new(call)
 	run(context.WithValue(ctx, callKey{}, c))
 	term, unsure := c.end()

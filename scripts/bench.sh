@@ -25,7 +25,7 @@ part 3-state SLIPWAY_BENCH_STATE ./server
 part 4-sim SLIPWAY_BENCH_SIM ./cmd/slipwayd/sim
 part 5-raft SLIPWAY_BENCH_RAFT ./raftstore
 part 6-network SLIPWAY_BENCH_NET ./agent/network
-part 6-drains SLIPWAY_BENCH_DRAINS ./agent/drains
+part 6-drains SLIPWAY_BENCH_DRAINS ./agent/logdrains
 part 7-leader SLIPWAY_BENCH_LEADER ./e2e/chaos TestBenchLeaderLoss
 part 8-writes SLIPWAY_BENCH_WRITES ./e2e/chaos TestBenchWrites
 part 9-nodes SLIPWAY_BENCH_NODES ./e2e/fleet TestBenchNodes

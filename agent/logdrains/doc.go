@@ -5,6 +5,6 @@
 // each log next to it, and logfmt.Writer keeps what a drain still needs, up to a limit. Next decides what follows from
 // an answer of the target; the rest of the package reads and sends.
 //
-// A target (target_*.go) is a syslog server, a file, or a service with HTTP. It sends one batch at a time, and says what
-// became of it.
+// A target (target_*.go) is a syslog server, a file, or a service with HTTP. It sends one batch at a time, and says
+// what became of it.
 package logdrains

@@ -43,15 +43,15 @@ const (
 	batchAccepted verdict = iota
 	// sendAgain means that the same lines can be sent again later.
 	sendAgain
-	// batchPartly means that only the lines in Outcome.Again can be sent again, and that the target refused Outcome.Refused
-	// others for good.
+	// batchPartly means that only the lines in Outcome.Again can be sent again, and that the target refused
+	// Outcome.Refused others for good.
 	batchPartly
 	// batchRefused means that the target does not want these lines, and would not want them later.
 	batchRefused
 	// batchTooLarge means that the target wants smaller batches.
 	batchTooLarge
-	// targetDenied means that the target refuses until somebody repairs something, such as a password. The lines can be sent
-	// again later.
+	// targetDenied means that the target refuses until somebody repairs something, such as a password. The lines can be
+	// sent again later.
 	targetDenied
 	// targetBroken means that the connection ended. Target.Unsettled tells which lines may be lost, also of this batch.
 	targetBroken

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// replayBuffer buffers a client's request body until a process responds, so that it can be sent again. A previous attempt
-// may still be reading: what it reads is kept for the next one.
+// replayBuffer buffers a client's request body until a process responds, so that it can be sent again. A previous
+// attempt may still be reading: what it reads is kept for the next one.
 type replayBuffer struct {
 	src io.Reader
 	max int // bytes

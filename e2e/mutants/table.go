@@ -56,24 +56,24 @@ var Mutants = []Mutant{
 		"!ok || s.sh.nodeResults[i].why != candidate", Finder{"./scheduler", "^TestTranscripts$", ""}},
 
 	// The state.
-	{"accept a stale plan", "raftstore/state/apply_process.go", "case !ask.Fits(n.Available().Sub(used.Amount)):",
+	{"accept a stale plan", "raftstore/state/plan.go", "case !ask.Fits(n.Available().Sub(used.Amount)):",
 		"case ask.CPU < 0:", property("./raftstore/state", "TestReplicasStayEqual")},
-	{"place a slot twice", "raftstore/state/apply_process.go", "case shared.live.Has(cp.Slot):",
-		"case shared.live.Has(cp.Slot) && cp.Slot < 0:", propertyFrom("1", "./raftstore/state", "TestReplicasStayEqual")},
-	{"states go back", "raftstore/state/apply_process.go", "case !p.Observed.State.CanMove(status.State):",
+	{"place a slot twice", "raftstore/state/plan.go", "case shared.live.has(cp.Slot):",
+		"case shared.live.has(cp.Slot) && cp.Slot < 0:", propertyFrom("1", "./raftstore/state", "TestReplicasStayEqual")},
+	{"states go back", "raftstore/state/process.go", "case !p.Observed.State.CanMove(status.State):",
 		"case p.Observed.State.Ended() && !status.State.Ended():",
 		property("./raftstore/state", "TestProcessStatesNeverGoBack")},
-	{"drop a status", "raftstore/state/apply_process.go", "\tnext.Observed = status\n",
+	{"drop a status", "raftstore/state/process.go", "\tnext.Observed = status\n",
 		"\tif status.State != api.StateExited {\n\t\tnext.Observed = status\n\t}\n",
 		scenario("TestRollingDeployKeepsTheMinimum")},
-	{"a snapshot forgets a table", "raftstore/state/view/snapshot.go",
+	{"a snapshot forgets a table", "raftstore/state/snapshot.go",
 		"\t\tplain(c, \"request\", &c.requests),\n", "",
 		property("./raftstore/state", "TestReplicasStayEqual")},
-	{"give back what was never taken", "raftstore/state/view/processes.go", "\t\tc.reserve(old, -1)\n", "",
+	{"give back what was never taken", "raftstore/state/process_table.go", "\t\tc.reserve(old, -1)\n", "",
 		property("./raftstore/state", "TestReplicasStayEqual")},
-	{"write to the tables of a view", "raftstore/state/view/copies.go", "\tif t.tx != c.tx {\n\t\tt = &tally{",
+	{"write to the tables of a view", "raftstore/state/process_slots.go", "\tif t.tx != c.tx {\n\t\tt = &tally{",
 		"\tif t.tx == 0 {\n\t\tt = &tally{", property("./raftstore/state", "TestReplicasStayEqual")},
-	{"a lost node keeps its processes", "raftstore/state/apply_node.go", "\tif n.Status == api.NodeDown {\n\t\tc.lose(",
+	{"a lost node keeps its processes", "raftstore/state/node.go", "\tif n.Status == api.NodeDown {\n\t\tc.lose(",
 		"\tif n.Status == api.NodeDown && len(n.Labels) > 9 {\n\t\tc.lose(", scenario("TestNodeLossMovesCopies")},
 
 	// The scheduler.
@@ -132,8 +132,8 @@ var Mutants = []Mutant{
 
 	{"remove copies that were needed a minute ago", "server/steps/autoscale/step.go", "now.Sub(h.began) >= window",
 		"now.Sub(h.began) >= 0", scenario("TestCopiesFollowTheLoad")},
-	{"drop lines for a wrong password", "agent/drains/next.go", "p.Limit = 1 //",
-		"if p.Limit = 1; lines > 0 {\n\t\t\treturn p, Decision{Refused: lines}\n\t\t} //", Finder{"./agent/drains", "^TestWhatFollowsFromAnAnswer$", ""}},
+	{"drop lines for a wrong password", "agent/logdrains/next.go", "p.Limit = 1 //",
+		"if p.Limit = 1; lines > 0 {\n\t\t\treturn p, Decision{Refused: lines}\n\t\t} //", Finder{"./agent/logdrains", "^TestWhatFollowsFromAnAnswer$", ""}},
 	{"ask for a machine twice", "server/steps/pools/size.go", "return m.Phase.Coming() && (",
 		"return m.Phase.Coming() && m.Phase != pools.Asked && (", Finder{"./server/sizing", "^TestPoolsGrow$", ""}},
 	{"take a machine that still runs something", "server/steps/pools/look.go", "\t\tlive = true\n",
@@ -159,14 +159,14 @@ var Mutants = []Mutant{
 	{"call a service well between two crashes", "server/troubles/services.go", "if l == nil && !missing {",
 		"if !missing {", Finder{"./server/troubles", "^TestCrashLoopIsOneTrouble$", ""}},
 	// Volumes.
-	{"use a database that is still being loaded", "raftstore/state/restore.go",
+	{"use a database that is still being loaded", "raftstore/state/volume_restore.go",
 		"case !filled || p.Observed.State != api.StateExited:", "case !filled || p == nil:",
 		Finder{"./raftstore/state", "^TestARestoreSwitchesOnlyAtItsEnd$", ""}},
 	{"empty a database on the word of the servers", "agent/containers/expect.go", "if !exists(mark) {",
 		"if mark == \"\" {", Finder{"./agent/containers", "^TestOnlyAnUnfinishedFirstStartIsRemoved$", ""}},
 
 	// Access.
-	{"a token follows the name of its app", "raftstore/state/view/reach.go",
+	{"a token follows the name of its app", "raftstore/state/app_life.go",
 		"return l.App == a.Name && l.Created.Equal(a.Created)", "return l.App == a.Name",
 		Finder{"./raftstore/state", "^TestTokensFollowApps$", ""}},
 

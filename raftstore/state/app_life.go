@@ -86,8 +86,8 @@ func (v *View) SpansOf(t *Token, name api.AppName) (spans Spans) {
 	return spans
 }
 
-// bindToken lets the names of a new token mean the apps that have them now. A name that is not in use, not even by a deleted
-// app, means the first app that gets it.
+// bindToken lets the names of a new token mean the apps that have them now. A name that is not in use, not even by a
+// deleted app, means the first app that gets it.
 func (c *change) bindToken(t *Token) {
 	if t.Lives = nil; c.Format() < FormatApart {
 		return

@@ -53,8 +53,9 @@ func (c *change) originOf(b *api.Backup) backupOrigin {
 	return requestedBackup
 }
 
-// forgetOldBackups deletes the oldest backups of a resource above its limit. A nightly backup pushes out those of any origin,
-// the others only those of their own. The newest that was proved always stays, and so does one that is being restored.
+// forgetOldBackups deletes the oldest backups of a resource above its limit. A nightly backup pushes out those of any
+// origin, the others only those of their own. The newest that was proved always stays, and so does one that is being
+// restored.
 func (c *change) forgetOldBackups(a *api.App, newest *api.Backup) {
 	keep := c.backupLimit(a, newest.Resource)
 	var newer [beforeRestore + 1]int // that stay
@@ -84,7 +85,8 @@ func (c *change) forgetOldBackups(a *api.App, newest *api.Backup) {
 	}
 }
 
-// backupStays deletes a backup that has too many ahead of it, or announces that. It reports whether the backup still exists.
+// backupStays deletes a backup that has too many ahead of it, or announces that. It reports whether the backup still
+// exists.
 func (c *change) backupStays(b *api.Backup, ahead, keep int) bool {
 	changed := *b
 	switch {
@@ -114,7 +116,8 @@ func (c *change) backupInRestore(b *api.Backup) bool {
 	return false
 }
 
-// backupHeld reports whether a restore needs a backup, or may be about to: the data that it replaces have just been saved.
+// backupHeld reports whether a restore needs a backup, or may be about to: the data that it replaces have just been
+// saved.
 func (c *change) backupHeld(b *api.Backup) bool {
 	return c.backupInRestore(b) || slices.ContainsFunc(c.Backups(b.App, ""), func(other *api.Backup) bool {
 		return other.Before == b.ID && (other.Status == api.BackupRunning || c.at.Sub(other.Ended) < time.Minute)

@@ -69,8 +69,8 @@ func (c *change) putCertifier(cmd PutCertifier) *api.Error {
 	return nil
 }
 
-// retryCertificates makes the rack try all failed requests again. From a new authority, it requests every certificate anew: the old
-// one may have been the authority for tests, which clients do not trust.
+// retryCertificates makes the rack try all failed requests again. From a new authority, it requests every certificate
+// anew: the old one may have been the authority for tests, which clients do not trust.
 func (c *change) retryCertificates(anew bool) {
 	for _, r := range slices.Collect(c.Certificates()) {
 		if !r.Automatic || r.Next.IsZero() && !anew {

@@ -24,8 +24,8 @@ type change struct {
 	unheard bool
 }
 
-// beginView starts to change a view. Changes with the same number, tx, write to the same copies of tables, so nobody may
-// read the views between them.
+// beginView starts to change a view. Changes with the same number, tx, write to the same copies of tables, so nobody
+// may read the views between them.
 func (c *change) beginView(from *View, index, tx uint64) {
 	if c.View = *from; from.tx != tx {
 		c.written = nil

@@ -47,7 +47,8 @@ func (r *ManagedResource) Holder() string {
 	return fmt.Sprintf("%s/%s/%d", r.App, r.Name, r.Born.Unix())
 }
 
-// ManagedLost is the state of a resource that somebody has deleted at AWS. Full is that of a database without free storage.
+// ManagedLost is the state of a resource that somebody has deleted at AWS. Full is that of a database without free
+// storage.
 const ManagedLost, ManagedFull = "gone", "storage-full"
 
 // Has reports whether a resource has a problem already. Only the ID of the request, at the end, may differ.
@@ -83,7 +84,8 @@ func (r *ManagedResource) Waits(name api.ResourceName) string {
 
 // at returns the place of a resource, and whether there is one.
 func (c *Cloud) at(id string) (int, bool) {
-	return slices.BinarySearchFunc(c.Resources, id, func(r ManagedResource, id string) int { return strings.Compare(r.ID, id) })
+	return slices.BinarySearchFunc(c.Resources, id,
+		func(r ManagedResource, id string) int { return strings.Compare(r.ID, id) })
 }
 
 // Resource returns a resource by its ID.
@@ -320,8 +322,8 @@ func (r *ManagedResource) Refused() bool {
 // Differs reports whether the problem of a resource is only that its options are not those of the manifest. Problems
 // that are answers or states of AWS begin with its name.
 func (r *ManagedResource) Differs() bool {
-	return r.Phase == managed.Ready && r.Problem != "" && !strings.HasPrefix(r.Problem, "AWS ") && r.State != ManagedLost &&
-		r.State != ManagedFull
+	return r.Phase == managed.Ready && r.Problem != "" && !strings.HasPrefix(r.Problem, "AWS ") &&
+		r.State != ManagedLost && r.State != ManagedFull
 }
 
 // Unmet compares the options that a release names with those that AWS has accepted. The release has been in force

@@ -8,8 +8,8 @@ import (
 	"slipway/api"
 )
 
-// CloudValues are what AWS has told about the references in the environments of an app. Processes get them also while AWS
-// does not answer.
+// CloudValues are what AWS has told about the references in the environments of an app. Processes get them also while
+// AWS does not answer.
 type CloudValues struct {
 	App  api.AppName
 	Born time.Time // as in Resource

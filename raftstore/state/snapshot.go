@@ -159,8 +159,8 @@ func encodeRecord(enc *json.Encoder, table, key string, v any) error {
 	return nil
 }
 
-// decodeView reads a snapshot. A newer format or an unknown table is an error, because a replica that skips records would
-// diverge. Formats are those that the program reads.
+// decodeView reads a snapshot. A newer format or an unknown table is an error, because a replica that skips records
+// would diverge. Formats are those that the program reads.
 func decodeView(r io.Reader, formats api.Formats) (*View, error) {
 	dec := json.NewDecoder(bufio.NewReaderSize(r, 256<<10))
 	var h snapshotHeader

@@ -15,8 +15,8 @@ import (
 	"slipway/api"
 )
 
-// providerKind is a kind of DNS provider: the variables that it needs, those that it may have, and how to open it. Instead of
-// needs, it can have all of instead.
+// providerKind is a kind of DNS provider: the variables that it needs, those that it may have, and how to open it.
+// Instead of needs, it can have all of instead.
 type providerKind struct {
 	needs, instead, may []string
 
@@ -83,13 +83,14 @@ var providerKinds = map[string]providerKind{
 	},
 }
 
-// checkProvider returns the kind of a provider if the variables are right for it. "route53-shop" is of the kind "route53", for
-// those with several logins there.
+// checkProvider returns the kind of a provider if the variables are right for it. "route53-shop" is of the kind
+// "route53", for those with several logins there.
 func checkProvider(name string, variables map[string]string) (providerKind, error) {
 	before, _, _ := strings.Cut(name, "-")
 	k, ok := providerKinds[before]
 	if !ok || api.CheckName("DNS provider", name) != nil {
-		known := slices.DeleteFunc(slices.Sorted(maps.Keys(providerKinds)), func(n string) bool { return n == providerCommand })
+		known := slices.DeleteFunc(slices.Sorted(maps.Keys(providerKinds)),
+			func(n string) bool { return n == providerCommand })
 		return k, api.Errorf(api.CodeInvalid,
 			"%q is no DNS provider that the rack knows; use one of %s, or your own program with %s",
 			name, strings.Join(known, ", "), providerCommand)

@@ -91,9 +91,9 @@ func (c TicketConfig) rotate(ctx context.Context, old *state.TicketKeys) error {
 	return nil
 }
 
-// nextTicketKeys returns the keys after the old ones, in PEM: the current one, the next one and the previous one. The first
-// encrypts tickets, and all of them decrypt. The next one is there before it is used, because some routers get the keys
-// later than others.
+// nextTicketKeys returns the keys after the old ones, in PEM: the current one, the next one and the previous one. The
+// first encrypts tickets, and all of them decrypt. The next one is there before it is used, because some routers get
+// the keys later than others.
 func nextTicketKeys(old string) string {
 	var keys [][]byte
 	for block, rest := pem.Decode([]byte(old)); block != nil; block, rest = pem.Decode(rest) {

@@ -20,7 +20,9 @@ type figure struct {
 }
 
 // scaleTargets says what the load of a service is that its number of copies follows, and how many copies that needs.
-func (s *Server) scaleTargets(ctx context.Context, v *state.View, key api.ServiceKey, manifest api.Scale) (out []string) {
+func (s *Server) scaleTargets(
+	ctx context.Context, v *state.View, key api.ServiceKey, manifest api.Scale,
+) (out []string) {
 	service, ok := v.Service(key)
 	if !ok || manifest.Targets == nil || service.Override != nil && service.Override.Count != nil {
 		return nil

@@ -95,9 +95,9 @@ func imagesOf(v *state.View, b *api.Build) (images map[api.ServiceName]api.Image
 	return p.Observed.Images, true
 }
 
-// finishBuild ends one build. If another release was created in the meantime, the next attempt uses its environment. If the
-// build cannot become a release, it fails with a message for its user. finish returns an error only if another attempt
-// may succeed.
+// finishBuild ends one build. If another release was created in the meantime, the next attempt uses its environment. If
+// the build cannot become a release, it fails with a message for its user. finish returns an error only if another
+// attempt may succeed.
 func (s *Server) finishBuild(ctx context.Context, b *api.Build, images map[api.ServiceName]api.Image) error {
 	s.spread(ctx, b, images)
 	if ctx.Err() != nil { // the next leader spreads them again

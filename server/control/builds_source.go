@@ -22,8 +22,8 @@ const (
 	windowMax = 32 << 20
 )
 
-// readSourceFiles returns the texts of some files of a tar archive, plain or compressed with gzip or zstd, by name. A file that is
-// missing or has more than max bytes is an error.
+// readSourceFiles returns the texts of some files of a tar archive, plain or compressed with gzip or zstd, by name. A
+// file that is missing or has more than max bytes is an error.
 func readSourceFiles(archive io.Reader, names []string, most api.Bytes) (map[string]string, error) {
 	plain, err := decompress(bufio.NewReader(archive))
 	if err != nil {

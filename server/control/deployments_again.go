@@ -21,8 +21,8 @@ func (s *Server) goBack(ctx context.Context, old *api.Release, req request) erro
 	return err
 }
 
-// deployMoved deploys an app with the images of a build and another manifest, in which a resource is elsewhere. Its data must
-// be there.
+// deployMoved deploys an app with the images of a build and another manifest, in which a resource is elsewhere. Its
+// data must be there.
 func (s *Server) deployMoved(
 	ctx context.Context, requestID string, b *api.Build, text string, name api.ResourceName,
 ) (api.BuildID, error) {
@@ -35,8 +35,8 @@ func (s *Server) deployMoved(
 	}, images)
 }
 
-// deployOnceMore deploys a release again, with the services and resources that changed has. It does not check where the data of
-// resources are.
+// deployOnceMore deploys a release again, with the services and resources that changed has. It does not check where the
+// data of resources are.
 func (s *Server) deployOnceMore(ctx context.Context, changed *api.Release, req request, why string) error {
 	_, err := s.deployAgain(ctx, changed, req, why, changed.Services)
 	return err

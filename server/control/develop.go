@@ -22,8 +22,8 @@ const (
 	toDeleted = "deleted"
 )
 
-// developSession serves the session of a client that works on an app. It first sends the arguments for the builds of the
-// client. If the client closes its input, the app returns to what it was.
+// developSession serves the session of a client that works on an app. It first sends the arguments for the builds of
+// the client. If the client closes its input, the app returns to what it was.
 func (s *Server) developSession(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame], open *pb.Open) error {
 	ctx := stream.Context()
 	v, a, err := s.readApp(ctx, open.App)
@@ -75,8 +75,8 @@ func (s *Server) developSettled(ctx context.Context, app api.AppName) error {
 	})
 }
 
-// beforeDevelop returns what an app returns to after the session. If an earlier session has not been ended yet, it is what
-// that one would have returned to.
+// beforeDevelop returns what an app returns to after the session. If an earlier session has not been ended yet, it is
+// what that one would have returned to.
 func (s *Server) beforeDevelop(v *state.View, a *api.App, created bool) string {
 	if to, ok := s.returnsTo(v, a); ok {
 		return to
@@ -154,7 +154,8 @@ func (s *Server) endDevelopSessions(ctx context.Context) error {
 	}
 }
 
-// lookAtDevelop ends the sessions whose clients have been away for too long. A new leader gives every client time to come back.
+// lookAtDevelop ends the sessions whose clients have been away for too long. A new leader gives every client time to
+// come back.
 func (s *Server) lookAtDevelop(ctx context.Context, leader time.Time) {
 	v, now := s.cfg.Store.View(), s.cfg.Now()
 	for a := range v.Apps() {

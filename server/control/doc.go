@@ -1,5 +1,5 @@
-// Package control answers the CLI and other clients of a rack: it implements pb.ControlServer, with a file for each noun.
-// A large noun has several, such as backups.go and backups_restore.go.
+// Package control answers the CLI and other clients of a rack: it implements pb.ControlServer, with a file for each
+// noun. A large noun has several, such as backups.go and backups_restore.go.
 //
 // A call reads one linearizable view, decides, and proposes at most a few commands. IDs, times and sealed secrets are
 // created here, before a command enters the log. If a call has a request ID, its IDs are derived from it, so that a

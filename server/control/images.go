@@ -32,7 +32,8 @@ func (s *Server) PushImage(stream grpc.ClientStreamingServer[pb.PushImageRequest
 		return pb.Error(err)
 	}
 	ctx := stream.Context()
-	images, err := s.cfg.Images.Load(ctx, repo, &sourceChunks[*pb.PushImageRequest]{recv: stream.Recv, rest: first.GetChunk()})
+	images, err := s.cfg.Images.Load(ctx, repo,
+		&sourceChunks[*pb.PushImageRequest]{recv: stream.Recv, rest: first.GetChunk()})
 	if err != nil {
 		return pb.Error(err)
 	}

@@ -182,7 +182,9 @@ func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docum
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	record := state.LogDrain{Name: r.GetName(), App: api.AppName(r.GetApp()), URL: endpoint.Public(target), Rack: r.GetRack()}
+	record := state.LogDrain{
+		Name: r.GetName(), App: api.AppName(r.GetApp()), URL: endpoint.Public(target), Rack: r.GetRack(),
+	}
 	if record.Name == "" {
 		record.Name = freeDrainName(v, &target)
 	}

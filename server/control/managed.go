@@ -111,8 +111,8 @@ func (s *Server) managedInfo(ctx context.Context, r *state.ManagedResource) (api
 	return info, err
 }
 
-// managedOfDeleted lists what AWS still holds for deleted apps with a name. If there is nothing, it returns the error that the
-// app does not exist.
+// managedOfDeleted lists what AWS still holds for deleted apps with a name. If there is nothing, it returns the error
+// that the app does not exist.
 func (s *Server) managedOfDeleted(ctx context.Context, app string, missing error) (*pb.Documents, error) {
 	v := s.cfg.Store.View()
 	all, err := s.detached(ctx, v, &api.App{Name: api.AppName(app)}, nil)

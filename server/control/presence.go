@@ -7,8 +7,8 @@ import (
 	"slipway/api"
 )
 
-// presences knows which apps clients work on at the moment: with slipway start, or to move a database. It is only in the
-// memory of the leader: a new one learns it when the clients connect again.
+// presences knows which apps clients work on at the moment: with slipway start, or to move a database. It is only in
+// the memory of the leader: a new one learns it when the clients connect again.
 type presences struct {
 	mu sync.Mutex
 

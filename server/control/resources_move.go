@@ -39,7 +39,8 @@ func (s *Server) MoveResource(ctx context.Context, r *pb.MoveResourceRequest) (*
 	}
 	steps := map[managed.MoveStep]func(context.Context, *move, *pb.MoveResourceRequest) error{
 		"":                 func(context.Context, *move, *pb.MoveResourceRequest) error { return nil },
-		managed.MoveCreate: s.createToMove, managed.MoveStop: s.stopToMove, managed.MoveSwitch: s.changeToMove, managed.MoveBack: s.moveBack,
+		managed.MoveCreate: s.createToMove, managed.MoveStop: s.stopToMove,
+		managed.MoveSwitch: s.changeToMove, managed.MoveBack: s.moveBack,
 	}
 	step := steps[managed.MoveStep(r.GetStep())]
 	if step == nil {
@@ -172,8 +173,8 @@ func (m *move) target(now time.Time) error {
 	return nil
 }
 
-// movePrograms sets the commands that copy and compare, and the process that runs them: that of the database in the rack,
-// whose image has the programs.
+// movePrograms sets the commands that copy and compare, and the process that runs them: that of the database in the
+// rack, whose image has the programs.
 func (s *Server) movePrograms(m *move) error {
 	for p := range m.v.ProcessesOfApp(m.app.Name) {
 		spec, ok := m.v.Spec(p.Release, p.Service)

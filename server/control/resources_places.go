@@ -19,8 +19,8 @@ const (
 	placeAWS     place = managed.ToAWS
 )
 
-// placeOf returns the place that the release in force uses for a resource. If the release does not have it, the last one
-// that was deployed with it counts.
+// placeOf returns the place that the release in force uses for a resource. If the release does not have it, the last
+// one that was deployed with it counts.
 func placeOf(v *state.View, a *api.App, name api.ResourceName) place {
 	if p := placeIn(v, a.Release, name); p != placeUnknown {
 		return p
@@ -48,8 +48,8 @@ func placeIn(v *state.View, release api.ReleaseID, name api.ResourceName) place 
 	return placeUnknown
 }
 
-// checkPlaces refuses a release whose databases would begin empty, or with old data, because the present data are elsewhere.
-// moves is the resource whose data have just been copied; "" for none.
+// checkPlaces refuses a release whose databases would begin empty, or with old data, because the present data are
+// elsewhere. moves is the resource whose data have just been copied; "" for none.
 func checkPlaces(v *state.View, r *api.Release, moves api.ResourceName) error {
 	a, exists := v.App(r.App)
 	if !exists {
@@ -106,9 +106,9 @@ func stoppedForMove(r *api.Release) bool {
 	return slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return s.Scale.Stopped })
 }
 
-// movingResource completes the release with which a resource moves. The data were copied while the app was stopped, so it must
-// be stopped still. Before that, a release can only add an empty database in the rack, beside the one at AWS that the
-// app goes on using.
+// movingResource completes the release with which a resource moves. The data were copied while the app was stopped, so
+// it must be stopped still. Before that, a release can only add an empty database in the rack, beside the one at AWS
+// that the app goes on using.
 func movingResource(v *state.View, r *api.Release, moves api.ResourceName) error {
 	a, exists := v.App(r.App)
 	if !exists {

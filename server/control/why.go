@@ -346,8 +346,8 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 func (w *whyBuilder) failedAfter(r *api.Release) {
 	for d := range w.view.Deployments(r.App) {
 		if d.Release != r.ID && d.Status == api.DeployFailed {
-			w.add(d.Ended, string(d.ID), "of release %s failed%s; see: slipway why %s -a %s", d.Release, troubles.AfterColon(d.Cause),
-				d.ID, d.App)
+			w.add(d.Ended, string(d.ID), "of release %s failed%s; see: slipway why %s -a %s", d.Release,
+				troubles.AfterColon(d.Cause), d.ID, d.App)
 		}
 		return
 	}

@@ -25,8 +25,8 @@ func (t *hijackRecorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return conn, rw, err
 }
 
-// watchDisconnect calls gone when the client has closed the connection. A read would notice that too, but while a command
-// reads no input, nothing reads the connection: earlier input is still waiting.
+// watchDisconnect calls gone when the client has closed the connection. A read would notice that too, but while a
+// command reads no input, nothing reads the connection: earlier input is still waiting.
 func watchDisconnect(ctx context.Context, conn net.Conn, gone func()) {
 	tick := time.NewTicker(disconnectEvery)
 	defer tick.Stop()

@@ -100,7 +100,9 @@ func (q *measureQuestion) system(ctx context.Context) ([]metric, error) {
 }
 
 // answer asks for the wanted metrics. One that the rack does not know has no values, like one that was not measured.
-func (q *measureQuestion) answer(ctx context.Context, app api.AppName, known []measure, selected string) ([]metric, error) {
+func (q *measureQuestion) answer(
+	ctx context.Context, app api.AppName, known []measure, selected string,
+) ([]metric, error) {
 	names, found := q.names, map[string][]metricValue{}
 	for _, m := range known {
 		if len(q.names) == 0 {
@@ -198,8 +200,8 @@ func (t *tally) times() metricValue {
 		seconds, _, _, _, _, _ := promql.BucketQuantile(q, buckets)
 		return seconds
 	}
-	return metricValue{Average: t.sum / count, Count: count, Sum: t.sum, Minimum: share(min(1, 1/count)), Maximum: share(1),
-		P90: share(0.9), P95: share(0.95), P99: share(0.99)}
+	return metricValue{Average: t.sum / count, Count: count, Sum: t.sum, Minimum: share(min(1, 1/count)),
+		Maximum: share(1), P90: share(0.9), P95: share(0.95), P99: share(0.99)}
 }
 
 // fold sums up the periods of a measure, and adds them to out, by metric.

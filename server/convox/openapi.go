@@ -80,7 +80,8 @@ func describe(rt *route, types schemaDoc) schemaDoc {
 	}
 	switch {
 	case rt.body != "":
-		op["requestBody"] = schemaDoc{"required": true, "description": rt.body, "content": schemaDoc{"application/octet-stream": schemaDoc{}}}
+		op["requestBody"] = schemaDoc{"required": true, "description": rt.body,
+			"content": schemaDoc{"application/octet-stream": schemaDoc{}}}
 	case len(form) > 0:
 		schema := schemaDoc{"type": "object", "properties": form}
 		if len(required) > 0 {
@@ -119,7 +120,8 @@ func success(rt *route, types schemaDoc) schemaDoc {
 	case rt.answer == nil && slices.Contains(rt.calls, "Session") && rt.body == "":
 		return schemaDoc{"description": "a tar", "content": schemaDoc{"application/octet-stream": schemaDoc{}}}
 	case rt.answer == nil:
-		return schemaDoc{"description": "done", "content": schemaDoc{"text/plain": schemaDoc{"schema": schemaDoc{"type": "string", "const": "ok\n"}}}}
+		return schemaDoc{"description": "done",
+			"content": schemaDoc{"text/plain": schemaDoc{"schema": schemaDoc{"type": "string", "const": "ok\n"}}}}
 	}
 	return schemaDoc{"description": "the answer",
 		"content": schemaDoc{"application/json": schemaDoc{"schema": schemaOf(reflect.TypeOf(rt.answer), types)}}}

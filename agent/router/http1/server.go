@@ -27,8 +27,8 @@ type Server struct {
 	over    bool     // the time for open requests
 }
 
-// NewServer returns a server. net/http serves the first requests of each connection, and an idle one stays open for at least
-// the given time.
+// NewServer returns a server. net/http serves the first requests of each connection, and an idle one stays open for at
+// least the given time.
 func NewServer(first int, idle time.Duration) *Server {
 	return &Server{first: first, idle: idle, conns: make(map[*conn]struct{})}
 }

@@ -39,8 +39,8 @@ func (g Gates) Held(k api.ServiceKey) int {
 	return 0
 }
 
-// HeldCall calls tell as soon as a request is the first to wait for a copy of a service, and again every second while one
-// does: a server may have lost what it heard. woken receives from the gates, and current returns those in use.
+// HeldCall calls tell as soon as a request is the first to wait for a copy of a service, and again every second while
+// one does: a server may have lost what it heard. woken receives from the gates, and current returns those in use.
 func HeldCall(ctx context.Context, woken <-chan struct{}, current func() Gates, tell func()) {
 	var again <-chan time.Time // nil while nobody waits
 	for {

@@ -13,8 +13,8 @@ const sizeMin = 1 << 10
 // Codings that the router can use. The first one wins if a client likes several equally.
 var codings = []string{"zstd", "gzip"}
 
-// decideCompression returns the coding for a response, "" for none, and changes its headers to match. The answer to a HEAD gets
-// the headers that a GET would get.
+// decideCompression returns the coding for a response, "" for none, and changes its headers to match. The answer to a
+// HEAD gets the headers that a GET would get.
 func decideCompression(r *http.Request, status int, h http.Header) string {
 	if status == http.StatusNotModified {
 		revalidated(r, h)

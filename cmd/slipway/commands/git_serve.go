@@ -72,7 +72,8 @@ func (s CLI) servePush(ctx context.Context, t gitTarget, toGit io.Writer) error 
 	return cmp.Or(err, writePackets(toGit, report(updates, err == nil)))
 }
 
-// connectForPush opens the rack of a target. If it has none yet, it gets the current one. The target is saved in remotes.
+// connectForPush opens the rack of a target. If it has none yet, it gets the current one. The target is saved in
+// remotes.
 func (s CLI) connectForPush(ctx context.Context, t gitTarget, remotes []string) (*client.Client, error) {
 	if t.rack == "" && t.addr == "" {
 		if err := s.chooseRack(&t); err != nil {

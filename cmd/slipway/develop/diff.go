@@ -27,8 +27,8 @@ func (c fileChange) path() string {
 // may leave the same time and size. Such a file counts as changed when it is looked at again.
 const recent = math.MinInt64
 
-// sameEntry reports whether two entries of the same machine are the same. The time of a directory says nothing: it changes
-// with each file in it.
+// sameEntry reports whether two entries of the same machine are the same. The time of a directory says nothing: it
+// changes with each file in it.
 func sameEntry(a, b tree.Entry) bool {
 	if a.Type == tree.File && a.Time == recent {
 		return false
@@ -66,8 +66,8 @@ func missingChanges(want, there []tree.Entry, sum func(tree.Entry) string) (out 
 	return out
 }
 
-// orderChanges sorts entries so that they can be written one after the other: first what goes away, the deepest first, and
-// then what comes, directories before what is in them. If a path is there twice, the last entry counts.
+// orderChanges sorts entries so that they can be written one after the other: first what goes away, the deepest first,
+// and then what comes, directories before what is in them. If a path is there twice, the last entry counts.
 func orderChanges(entries []tree.Entry) []tree.Entry {
 	last := map[string]tree.Entry{}
 	for _, e := range entries {
@@ -88,7 +88,8 @@ func orderChanges(entries []tree.Entry) []tree.Entry {
 	return out
 }
 
-// mergeChanges joins changes that follow each other, so that each path has one, sorted by path. What changed back is left out.
+// mergeChanges joins changes that follow each other, so that each path has one, sorted by path. What changed back is
+// left out.
 func mergeChanges(changes []fileChange) []fileChange {
 	all := map[string]fileChange{}
 	for _, c := range changes {

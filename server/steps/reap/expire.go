@@ -11,8 +11,8 @@ import (
 // noteBefore is how long before the end of an app an event says that it is near.
 const noteBefore = time.Hour
 
-// Expire deletes the apps whose end has come, as a user would: they can be restored for a day. Before that, an event says
-// so. Locked apps stay until somebody unlocks them.
+// Expire deletes the apps whose end has come, as a user would: they can be restored for a day. Before that, an event
+// says so. Locked apps stay until somebody unlocks them.
 func Expire(v *state.View, _ state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	for a := range v.Apps() {
 		switch {

@@ -50,9 +50,9 @@ func PurgeGenerations(v *state.View, ch state.Changes, in steps.Input) (cmds []s
 	return cmds, wake
 }
 
-// generationDue returns when an older generation is deleted; zero if it must stay for now. It may be all that is left while the
-// one in use is lost. And a node that comes back may have newer data than the backup that replaced them, so the day
-// begins again then.
+// generationDue returns when an older generation is deleted; zero if it must stay for now. It may be all that is left
+// while the one in use is lost. And a node that comes back may have newer data than the backup that replaced them, so
+// the day begins again then.
 func generationDue(v *state.View, r *api.VolumeRecord, g api.Generation) time.Time {
 	for p := range v.LiveOf(r.Key()) {
 		if p.Node == g.Node && max(1, p.Generation) == g.Number {
