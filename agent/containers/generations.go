@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/durable"
+	"slipway/internal/durable"
 )
 
 // sinceSuffix is that of a file beside a volume that has replaced another generation. It has a replacement as JSON.

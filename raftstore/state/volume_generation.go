@@ -106,7 +106,7 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 		old.Until = c.at.Add(api.KeptGeneration)
 		r.Older = slices.Insert(r.Older, 0, old)
 	}
-	g.Since, g.Until = c.At, time.Time{}
+	g.Since, g.Until = c.at, time.Time{}
 	r.Current = g
 	c.saveVolume(*r)
 }
