@@ -16,7 +16,6 @@ import (
 	"github.com/tonistiigi/fsutil"
 
 	"slipway/api"
-	"slipway/runtime/cgrouplock"
 )
 
 // zstdLevel is a good compromise: the size of gzip in a tenth of the time (measured with a 134 MB image).
@@ -38,7 +37,6 @@ func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, erro
 		return api.Image{}, fmt.Errorf("%s: %w", what, err)
 	}
 	defer release()
-	defer cgrouplock.Prepare()() // for the steps of a short build
 
 	job.Log("stdout", "building "+joinNames(p.services))
 	status := make(chan *client.SolveStatus)

@@ -23,7 +23,6 @@ import (
 
 	"slipway/api"
 	"slipway/runtime"
-	"slipway/runtime/cgrouplock"
 )
 
 // undoTime limits the cleanup after a failed Create.
@@ -41,7 +40,6 @@ func (e *Engine) Create(ctx context.Context, s runtime.Spec) (err error) {
 	if err := runtime.CheckID(s.ID); err != nil {
 		return err
 	}
-	defer cgrouplock.Prepare()()
 	img, d, err := e.image(ctx, s.Image)
 	if err != nil {
 		return err
