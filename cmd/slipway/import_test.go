@@ -14,7 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"slipway/cmd/slipway/archive"
-	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/archives"
 )
 
 // TestImportRefuses: a file that is no archive, or lacks what the app needs, is refused before anything changes.
@@ -96,7 +96,7 @@ func ociBuild(t testing.TB, text string, of map[string]v1.Image) []byte {
 	t.Helper()
 	files := []string{"build.json", buildJSON(text)}
 	for service, image := range of {
-		b, err := images.Layout(mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image}))
+		b, err := archives.Layout(mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,11 +117,11 @@ func fileImage(t testing.TB, file string) v1.Image {
 
 func layer(t testing.TB, files ...string) v1.Layer {
 	t.Helper()
-	var entries []images.Entry
+	var entries []archives.Entry
 	for _, file := range files {
-		entries = append(entries, images.File(file, file))
+		entries = append(entries, archives.File(file, file))
 	}
-	l, err := images.Layer(entries...)
+	l, err := archives.Layer(entries...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,11 +131,11 @@ func layer(t testing.TB, files ...string) v1.Layer {
 // tgz returns a compressed archive. files are pairs of a name and its content.
 func tgz(t testing.TB, files ...string) []byte {
 	t.Helper()
-	var entries []images.Entry
+	var entries []archives.Entry
 	for i := 0; i < len(files); i += 2 {
-		entries = append(entries, images.File(files[i], files[i+1]))
+		entries = append(entries, archives.File(files[i], files[i+1]))
 	}
-	b, err := images.Zipped(entries...)
+	b, err := archives.Zipped(entries...)
 	if err != nil {
 		t.Fatal(err)
 	}

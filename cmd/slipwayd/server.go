@@ -118,7 +118,6 @@ of them needs these flags.`,
 				return err
 			}
 			debug.SetGCPercent(serverGCPercent)
-			useHugePages()
 			go func() {
 				select {
 				case <-cmd.Context().Done():

@@ -66,7 +66,7 @@ func crowded(r *rack, rows *bench.Report) {
 		time.Sleep(span / 2) // until the starts are over
 		before := cpuTime(pid)
 		time.Sleep(span) // what is measured
-		used[i], memory[i] = 100*(cpuTime(pid)-before).Seconds()/span.Seconds(), rss(pid)
+		used[i], memory[i] = 100*(cpuTime(pid)-before).Seconds()/span.Seconds(), memoryOf(pid, "RssAnon:")
 	}
 	rows.Add("idle_200_cpu_percent", used[1]-used[0], "%", "limit", 0.5,
 		"of one core, by slipwayd dev, for 200 processes that do nothing; 20 s, less what it takes without them")

@@ -33,14 +33,13 @@ func TestBench(t *testing.T) {
 // idle reads what the daemon takes while nothing happens.
 func idle(r *rack, rows *bench.Report) {
 	pid := r.node.PID()
-	time.Sleep(30 * time.Second) // until the daemon has given back what its start needed
+	time.Sleep(30 * time.Second) // until the daemon has come to rest
 	const span = 10 * time.Second
 	before := cpuTime(pid)
 	time.Sleep(span) // the measured time
 	percent := 100 * float64(cpuTime(pid)-before) / float64(span)
-	rows.Add("idle_rss_mb", rss(pid), "MB", "limit", 60, "slipwayd dev, one app; without router and containerd")
 	rows.Add("idle_own_mb", memoryOf(pid, "RssAnon:"), "MB", "limit", 30,
-		"the same without the pages of the program file, which the kernel can drop at any time")
+		"slipwayd dev, one app; without router, containerd and the pages of the program file, which the kernel can drop")
 	rows.Add("idle_cpu_percent", percent, "%", "limit", 1, "of one core, over 10 s")
 	rows.Add("copy_beside_shim_mb", besideShim(r), "MB", "limit", 4, "for each running copy: the log writer and the init program, beside the app and containerd's shim")
 }

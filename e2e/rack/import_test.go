@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
-	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/archives"
 	"slipway/e2e/programs"
 )
 
@@ -69,8 +69,8 @@ func foreignImage(t *testing.T) v1.Image {
 	roots := tar.Header{Name: "home/roots", Mode: 0o600, Typeflag: tar.TypeReg}
 	removed := tar.Header{Name: "home/removed", Mode: 0o644, Typeflag: tar.TypeReg}
 	whiteout := tar.Header{Name: "home/.wh.removed", Mode: 0o600, Typeflag: tar.TypeReg}
-	lower := layerOf(t, images.Entry{Header: program, Content: readFile(t, programs.Need(t)+"/testapp")}, images.Entry{Header: home}, images.Entry{Header: removed, Content: "gone"})
-	upper := layerOf(t, images.Entry{Header: whiteout}, images.Entry{Header: roots, Content: "for root"}, images.Entry{Header: secret, Content: "for 1000"})
+	lower := layerOf(t, archives.Entry{Header: program, Content: readFile(t, programs.Need(t)+"/testapp")}, archives.Entry{Header: home}, archives.Entry{Header: removed, Content: "gone"})
+	upper := layerOf(t, archives.Entry{Header: whiteout}, archives.Entry{Header: roots, Content: "for root"}, archives.Entry{Header: secret, Content: "for 1000"})
 	image, err := mutate.AppendLayers(empty.Image, lower, upper)
 	if err == nil {
 		image, err = mutate.Config(image, v1.Config{
@@ -83,9 +83,9 @@ func foreignImage(t *testing.T) v1.Image {
 	return image
 }
 
-func layerOf(t *testing.T, entries ...images.Entry) v1.Layer {
+func layerOf(t *testing.T, entries ...archives.Entry) v1.Layer {
 	t.Helper()
-	l, err := images.Layer(entries...)
+	l, err := archives.Layer(entries...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func savedImage(t *testing.T, image v1.Image) string {
 // imageLayout is an OCI archive.
 func imageLayout(t *testing.T, image v1.Image) string {
 	t.Helper()
-	b, err := images.Layout(mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image}))
+	b, err := archives.Layout(mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,11 +119,11 @@ func imageLayout(t *testing.T, image v1.Image) string {
 // packed is a compressed tar of names and contents.
 func packed(t *testing.T, files ...string) string {
 	t.Helper()
-	var entries []images.Entry
+	var entries []archives.Entry
 	for i := 0; i < len(files); i += 2 {
-		entries = append(entries, images.File(files[i], files[i+1]))
+		entries = append(entries, archives.File(files[i], files[i+1]))
 	}
-	b, err := images.Zipped(entries...)
+	b, err := archives.Zipped(entries...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 
 	"slipway/api"
-	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/archives"
 )
 
 // fetched pulls a complete image and verifies all digests.
@@ -186,7 +186,7 @@ func TestLoadOfLayouts(t *testing.T) {
 // layoutOf returns an index as an OCI layout in a tar archive.
 func layoutOf(t *testing.T, index v1.ImageIndex) io.Reader {
 	t.Helper()
-	b, err := images.Layout(index)
+	b, err := archives.Layout(index)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,9 +202,9 @@ type entry struct {
 
 func archiveOf(t *testing.T, entries ...entry) io.Reader {
 	t.Helper()
-	var all []images.Entry
+	var all []archives.Entry
 	for _, e := range entries {
-		f := images.File(e.name, e.text)
+		f := archives.File(e.name, e.text)
 		if f.Linkname = e.link; e.link != "" {
 			f.Typeflag = tar.TypeSymlink
 		}
@@ -213,7 +213,7 @@ func archiveOf(t *testing.T, entries ...entry) io.Reader {
 		}
 		all = append(all, f)
 	}
-	b, err := images.Archive(all...)
+	b, err := archives.Archive(all...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -173,23 +173,6 @@ func addToolchain(t *tar.Writer, root string) error {
 	return nil
 }
 
-// FromBinary returns an image with one static program, as /app, and the machine's certificate authorities. It runs the
-// program with args.
-func FromBinary(file string, args ...string) (v1.Image, error) {
-	l, err := memoryLayer(func(t *tar.Writer) error {
-		for _, d := range []string{"etc", "etc/ssl", "etc/ssl/certs"} {
-			if err := addDir(t, d, 0o755); err != nil {
-				return err
-			}
-		}
-		return errors.Join(addDir(t, "tmp", 0o1777), addFile(t, "app", file, 0o755), addCerts(t))
-	})
-	if err != nil {
-		return nil, fmt.Errorf("image of %s: %w", file, err)
-	}
-	return newImage(v1.Config{Entrypoint: []string{"/app"}, Cmd: args, Env: []string{"PATH=" + pathBase}}, l)
-}
-
 func newImage(config v1.Config, layers ...v1.Layer) (v1.Image, error) {
 	img := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 	img, err := mutate.AppendLayers(img, layers...)

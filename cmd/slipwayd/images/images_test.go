@@ -14,33 +14,21 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-func TestImagesAreSoundAndDeterministic(t *testing.T) {
+func TestBusyboxIsSoundAndDeterministic(t *testing.T) {
 	t.Parallel()
-	program := filepath.Join(t.TempDir(), "program")
-	if err := os.WriteFile(program, []byte("not really"), 0o755); err != nil {
+	a, err := Busybox()
+	if err != nil {
 		t.Fatal(err)
 	}
-	for name, make := range map[string]func() (v1.Image, error){
-		"busybox": Busybox,
-		"binary":  func() (v1.Image, error) { return FromBinary(program, "serve") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			a, err := make()
-			if err != nil {
-				t.Fatal(err)
-			}
-			b, err := make()
-			if err != nil {
-				t.Fatal(err)
-			}
-			checkLayers(t, a)
-			x, errX := a.Digest()
-			y, errY := b.Digest()
-			if errX != nil || errY != nil || x != y {
-				t.Errorf("digests %s and %s, %v, %v", x, y, errX, errY)
-			}
-		})
+	b, err := Busybox()
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkLayers(t, a)
+	x, errX := a.Digest()
+	y, errY := b.Digest()
+	if errX != nil || errY != nil || x != y {
+		t.Errorf("digests %s and %s, %v, %v", x, y, errX, errY)
 	}
 }
 

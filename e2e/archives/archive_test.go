@@ -1,4 +1,4 @@
-package images
+package archives
 
 import (
 	"archive/tar"

@@ -1,4 +1,5 @@
-package images
+// Package archives makes tar archives and OCI layouts for tests, also such as no tool would write.
+package archives
 
 import (
 	"archive/tar"
