@@ -1,3 +1,4 @@
-// Package aws asks AWS for what steps/managed decides. Only this package uses the SDK of AWS, and it does so only for
-// racks whose operator has set an account. Run is on the leader and does not block its loop.
+// Package aws asks AWS for what steps/managed decides, provides the machines of pools, and registers nodes with load
+// balancers. It calls AWS only for racks whose operator has set an account. Its loops run on the leader, beside the
+// main one.
 package aws
