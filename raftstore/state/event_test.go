@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/managed"
 	"slipway/api/pools"
 )
 
@@ -23,6 +24,7 @@ var byMachines = []Command{
 	SetNodeStatus{}, StartBuild{}, Autoscale{}, Reap{}, PurgeApp{}, PutServer{}, PutHolding{}, RunTimer{}, PurgeService{},
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},
 	GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{}, // see volume_test.go
+	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
 }
 
 // byUsers are all the others, each so that it changes something after those before it.
@@ -91,6 +93,9 @@ func byUsers() []Command {
 		RemoveDNSProvider{Name: "cloudflare"},
 		PutLogDrain{Drain: LogDrain{Name: "logs", URL: "https://logs.test", Sealed: []byte("s")}},
 		RemoveLogDrain{Name: "logs"},
+		SetAccount{Account: managed.Account{Region: "eu-west-1"}},
+		SetTargets{Pool: "front"},
+		RemoveAccount{},
 		PauseApp{App: "shop"},
 		ResumeApp{App: "shop"},
 		DeleteApp{App: "shop"},

@@ -54,7 +54,7 @@ func TestOrder(t *testing.T) {
 		{Path: "/old/deep"}, {Path: "/old"}, {Path: "/d", Type: tree.Dir}, {Path: "/d/x", Type: tree.File},
 		{Path: "/l", Type: tree.Link, Target: "d"},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(fileChange{})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -71,7 +71,7 @@ func TestMerge(t *testing.T) {
 	dir, touched := tree.Entry{Path: "d", Type: tree.Dir, Time: 1}, tree.Entry{Path: "d", Type: tree.Dir, Time: 2}
 	gone := tree.Entry{Path: "x", Type: tree.File}
 	got := mergeChanges([]fileChange{{before: gone}, {one, two}, {dir, touched}, {two, tree.Entry{}}, {after: gone}})
-	if diff := cmp.Diff([]fileChange{{before: one}}, got); diff != "" {
+	if diff := cmp.Diff([]fileChange{{before: one}}, got, cmp.AllowUnexported(fileChange{})); diff != "" {
 		t.Error(diff)
 	}
 }
