@@ -39,6 +39,8 @@ type Backup struct {
 	// Size is the disk space that the backup takes on the servers, and Dump the length of the dump in it.
 	Size Bytes `json:"size,omitempty"`
 	Dump Bytes `json:"dump,omitempty"`
+	// Whole means that the dump is of the whole server. Before format 12, it was of the database of the app.
+	Whole bool `json:"whole,omitzero" since:"12"`
 	// Tables and Rows are how many tables and rows the verification found; for redis, databases and keys.
 	Tables int   `json:"tables,omitempty"`
 	Rows   int64 `json:"rows,omitempty"`
@@ -60,6 +62,14 @@ type Backup struct {
 
 // Service returns the key of the service that the rack runs for the resource.
 func (b *Backup) Service() ServiceKey { return ServiceKey{b.App, b.Resource.Service()} }
+
+// BackupPartial is what the message of a partial backup says.
+const BackupPartial = "it has only the database of the app, without roles, grants and settings"
+
+// Partial reports whether a backup lacks the other databases and the roles of its server. Those of caches never did.
+func (b *Backup) Partial() bool {
+	return !b.Whole && b.Status.Kept() && b.Type != "redis" && b.Type != "valkey"
+}
 
 // BackupStore is a bucket outside the rack that also gets every backup. Its secret key is never shown.
 type BackupStore struct {

@@ -30,7 +30,7 @@ func (r *Runner) create(ctx context.Context, b *api.Backup) error {
 	if err != nil {
 		return err
 	}
-	script, count, err := r.method(ctx, p, b.Type)
+	script, count, err := r.method(ctx, p, b)
 	if err != nil {
 		return fmt.Errorf("count what %s has: %w", b.Resource, err)
 	}
@@ -67,12 +67,12 @@ func (r *Runner) create(ctx context.Context, b *api.Backup) error {
 
 // method returns the script that dumps a resource, and the function for the row counts at the end of the archive. Only
 // older servers read these, and they cannot load a whole server. So until the rack has a format that keeps them out,
-// backups are as those servers make them.
+// backups are as those servers make them. It records in b which kind that is.
 func (r *Runner) method(
-	ctx context.Context, p *api.Process, kind string,
+	ctx context.Context, p *api.Process, b *api.Backup,
 ) (script string, count func() (rows, error), err error) {
-	tools := manifest.ToolsOf(kind)
-	if r.cfg.Store.View().Format() >= state.FormatVolumes {
+	tools := manifest.ToolsOf(b.Type)
+	if b.Whole = r.cfg.Store.View().Format() >= state.FormatVolumes; b.Whole {
 		return tools.Backup, func() (rows, error) { return rows{}, nil }, nil
 	}
 	before, err := r.countRows(ctx, p, tools.Count)

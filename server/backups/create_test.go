@@ -50,9 +50,13 @@ func TestOlderServersCanReadABackup(t *testing.T) {
 			t.Fatal(res.Err)
 		}
 		r := New(Config{Store: fixedStore{view: s.View()}, Agents: &printing{[]string{"public.a|1\nbusy|2\n", "public.a|1\nbusy|3\n"}}})
-		script, count, err := r.method(t.Context(), &api.Process{}, "postgres")
+		b := api.Backup{Type: "postgres", Status: api.BackupProved}
+		script, count, err := r.method(t.Context(), &api.Process{}, &b)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if b.Partial() != (script == tools.Export) {
+			t.Errorf("format %d: the backup is called partial: %t", format, b.Partial())
 		}
 		if counts, err := count(); err != nil || script != want.script || !maps.Equal(counts, want.counts) {
 			t.Errorf("format %d: counts %v, %v; the right script: %t", format, counts, err, script == want.script)

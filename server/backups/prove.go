@@ -76,7 +76,7 @@ func proveSQL(b *api.Backup, source Source, sh Shell) error {
 	script := manifest.ToolsOf(b.Type).Backup
 	if !had.whole {
 		script = manifest.ToolsOf(b.Type).Export
-		had.notes = append(had.notes, "it has only the database of the app, without roles, grants and settings")
+		had.notes = append(had.notes, api.BackupPartial)
 	}
 	found, err := scanOutput(sh, script, dialectOf(b.Type), seed)
 	if err != nil {

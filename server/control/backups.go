@@ -3,6 +3,7 @@ package control
 import (
 	"bufio"
 	"context"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -141,5 +142,8 @@ func (s *Server) ReadBackup(r *pb.ObjectRequest, stream grpc.ServerStreamingServ
 func publicBackup(b *api.Backup) *api.Backup {
 	out := *b
 	out.Digest, out.Sealed = "", nil
+	if b.Partial() && !strings.Contains(b.Message, api.BackupPartial) { // version 0.2 did not say so
+		out.Message = strings.TrimPrefix(b.Message+"; "+api.BackupPartial, "; ")
+	}
 	return &out
 }
