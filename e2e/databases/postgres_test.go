@@ -52,7 +52,9 @@ const shopAnswers = "t|f|f|t\nEurope/Paris\n\"$user\", public, \"a, \"\"b\"\n1.5
 func TestPostgresBackupIsWhole(t *testing.T) {
 	t.Parallel()
 	s := start(t, "postgres")
+	s.hasOthers("")
 	s.sql(shop)
+	s.hasOthers("it's a=queue\npostgres")
 	dump := s.backup()
 	if b := start(t, "postgres").judges(dump, api.BackupProved, ""); b.Tables != 3 || b.Rows != 4 {
 		t.Errorf("%d tables with %d rows", b.Tables, b.Rows)

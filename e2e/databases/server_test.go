@@ -262,6 +262,13 @@ func (s *server) answers(query, want string) {
 	}
 }
 
+func (s *server) hasOthers(want string) {
+	s.t.Helper()
+	if got := strings.TrimSpace(s.must(s.tools.Others, "")); got != want {
+		s.t.Errorf("an export leaves out %q, want %q", got, want)
+	}
+}
+
 func (s *server) backup() string {
 	s.t.Helper()
 	return s.must(s.tools.Backup, "")

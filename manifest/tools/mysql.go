@@ -28,6 +28,7 @@ done`
 	return Tools{
 		Console: login + `exec "$client" $as "$db"`,
 		Export:  login + `exec "$dump" $as $more ` + all + ` "$db"`,
+		Others:  login + script("mysql.sh") + "other_databases",
 		Import:  load + "import",
 		Backup:  login + script("common.sh", "mysql.sh") + "backup",
 		Replace: load + "replace",

@@ -22,6 +22,7 @@ func Postgres() Tools {
 	return Tools{
 		Console: postgresLogin + `exec psql "$POSTGRES_DB"`,
 		Export:  postgresLogin + `exec pg_dump --no-owner --no-acl "$POSTGRES_DB"`,
+		Others:  postgresLogin + script("postgres.sh") + "other_databases",
 		Import:  load + "import",
 		Backup:  postgresLogin + script("common.sh", "postgres.sh", "postgres_backup.sh"),
 		Replace: load + "replace",

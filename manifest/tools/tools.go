@@ -16,6 +16,8 @@ type Tools struct {
 	Console string // interactive, needs a terminal
 	Export  string // writes a dump of the app's database
 	Import  string // reads a dump of Export, and changes nothing if its end is missing
+	// Others writes the names of the databases that Export leaves out, one in each line.
+	Others string
 	// Backup writes a dump of the whole server: all databases, with roles, grants and settings. The password of the
 	// resource is not in it.
 	Backup string

@@ -10,6 +10,8 @@ databases() {
 		('mysql', 'sys', 'information_schema', 'performance_schema', 'slipway_import', 'lost+found', '#mysql50#lost+found') ORDER BY 1" </dev/null
 }
 
+other_databases() { names=$(databases) && { printf '%s\n' "$names" | grep -vxF -e "$db" || test $? = 1; }; }
+
 # each_account STATEMENT CONDITION runs a statement for each account that did not come with the image.
 each_account() {
 	asks=$(ask -e "SELECT CONCAT('$1 ', QUOTE(user), IF($is_role, '', CONCAT('@', QUOTE(host))), ';') FROM mysql.user

@@ -53,3 +53,13 @@ roles() {
 		/^GRANT / && substr($0, length($0) - length(by) + 1) == by { $0 = substr($0, 1, length($0) - length(by)) ";" }
 		{ print }'
 }
+
+# other_databases lists those beside the app's. Those that every server has count only if something was put into them.
+other_databases() {
+	names=$(on "$POSTGRES_DB" -c "SELECT datname FROM pg_database WHERE datname NOT IN (current_database(), 'template0', 'template_postgis')
+		AND datname !~ '^slipway_(new|old)_[0-9_]+\$' AND datconnlimit <> -2 ORDER BY datname" </dev/null) || return 1
+	printf '%s\n' "$names" | while IFS= read -r name; do
+		case $name in postgres | template1) test "$(on "$name" -c "$own_objects" </dev/null)" != 0 || continue ;; esac
+		printf '%s\n' "$name"
+	done
+}
