@@ -78,9 +78,38 @@ func (a *fakeAgent) run(ctx context.Context) {
 				a.propose(ctx, state.AckRoutes{Node: n.ID, Version: v.RoutesVersion()})
 			}
 		}
+		a.restore(ctx, v)
 		var err error
 		if v, err = a.store.Next(ctx, v.Index()); err != nil {
 			return
+		}
+	}
+}
+
+// restore takes the next step of each restore, as the leader would, but loads nothing.
+func (a *fakeAgent) restore(ctx context.Context, v *state.View) {
+	for r := range v.Restores() {
+		app, _ := v.App(r.App)
+		switch p, begun := v.Process(r.Restore.Process); {
+		case !begun:
+			a.propose(ctx, state.FillVolume{Volume: r.ID, Generation: r.Restore.Into.Number, Process: api.Process{
+				ID: api.NewIDs(v.Index()).Process(), App: r.App, Service: r.Service, Kind: api.KindRun, Release: app.Release,
+				Run: &api.RunSpec{Restore: r.Restore.Backup},
+			}})
+		case !p.Live():
+			a.propose(ctx, state.EndRestore{App: r.App, Volume: r.ID, Generation: r.Restore.Into.Number})
+		case p.Observed.State == api.StateRunning && p.Desired == api.DesiredRun:
+			a.propose(ctx, state.StopProcess{Process: p.ID})
+		}
+	}
+}
+
+// backUp records two proved backups of the database of shop: KOLD as version 0.2 has made them, and then KNEW.
+func (a *fakeAgent) backUp() {
+	for _, b := range []api.Backup{{ID: "KOLD"}, {ID: "KNEW", Whole: true, Message: "database attic is left out"}} {
+		b.App, b.Resource, b.Type, b.Created, b.Digest = "shop", "database", "postgres", time.Now(), "sha256:"+string(b.ID)
+		for _, b.Status = range []api.BackupStatus{api.BackupRunning, api.BackupProved} {
+			a.propose(context.Background(), state.PutBackup{Backup: b})
 		}
 	}
 }
@@ -389,8 +418,13 @@ func (s *fakeStream) command(words []string, open *pb.Open) int {
 	return 0
 }
 
-// database simulates the tools of postgres: an export writes a dump, and an import refuses one without its end.
+// database simulates the tools of postgres: an export writes a dump, and an import refuses one without its end. The
+// server has two more databases.
 func (s *fakeStream) database(script string) int {
+	if strings.HasSuffix(script, "other_databases") {
+		s.send(&pb.Frame{Kind: &pb.Frame_Stdout{Stdout: []byte("cable\nqueue\n")}})
+		return 0
+	}
 	if strings.Contains(script, "exec pg_dump") || strings.Contains(script, "backup_database") {
 		s.send(&pb.Frame{Kind: &pb.Frame_Stdout{Stdout: []byte("-- PostgreSQL database dump\n-- PostgreSQL database dump complete\n")}})
 		return 0

@@ -54,7 +54,7 @@ type (
 )
 
 // agent tells the nodes what to do, or waits for what clients do with them: agent
-// hold|go|leave|return, agent hung|read|unread, agent join|fail NODE.
+// hold|go|leave|return|backups, agent hung|read|unread, agent join|fail NODE.
 func agent(ts *testscript.TestScript, neg bool, args []string) {
 	a := ts.Value(rackKey{}).(*testRack).agent
 	switch {
@@ -77,6 +77,8 @@ func agent(ts *testscript.TestScript, neg bool, args []string) {
 		a.hold(args[0] == "hold")
 	case "leave", "return":
 		a.away.Store(args[0] == "leave")
+	case "backups":
+		a.backUp()
 	case "hung":
 		waits("the command hang runs", func() bool { return a.hung.Load() > 0 })
 	case "read":

@@ -159,7 +159,11 @@ func (s CLI) exportResourceCommand() *cobra.Command {
 		}
 		return s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
 			write := func(w io.Writer) error { return rack.Export(ctx, app, r.Name, w) }
-			return s.WriteOutput(file, write, map[string]any{"resource": r.Name})
+			if err := s.WriteOutput(file, write, map[string]any{"resource": r.Name}); err != nil {
+				return err
+			}
+			s.noteOthers(ctx, rack, app, r.Name)
+			return nil
 		})(cmd.Context(), args)
 	}
 	return c

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net/url"
 	"strings"
 	"time"
@@ -43,6 +44,7 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
+			s.noteOthers(ctx, rack, app, done.From)
 			return s.Print(done, func() error {
 				from := manifest.Resource{Name: done.From}
 				return s.Println(fmt.Sprintf("To use %s, write \"%s:%s\" under resources of your services, and deploy.", done.To,
@@ -50,6 +52,29 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 			})
 		},
 	})
+}
+
+// noteOthers names the databases of a resource in the rack that an export leaves out. Standard output may have the dump.
+func (s CLI) noteOthers(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName) {
+	r, err := rack.Resource(ctx, app, name)
+	script := manifest.ToolsOf(r.Type).Others
+	if err == nil && (r.Process == "" || script == "") {
+		return
+	}
+	var names strings.Builder
+	code := 0
+	if err == nil {
+		code, err = rack.Exec(ctx, app, client.Exec{Process: r.Process, Command: []string{"sh", "-c", script}},
+			client.Streams{Out: &names, Err: io.Discard})
+	}
+	const note = "Note: this takes only the database of the app"
+	switch others := strings.TrimSpace(names.String()); {
+	case err != nil || code != 0:
+		fmt.Fprintf(s.Err, "%s; whether %s has others could not be read\n", note, name)
+	case others != "":
+		fmt.Fprintf(s.Err, "%s, and leaves out %s; a backup has them: slipway resources backup %s -a %s\n", note,
+			shell.OneLine(strings.ReplaceAll(others, "\n", ", ")), name, app)
+	}
 }
 
 // copied is the result of a copy.

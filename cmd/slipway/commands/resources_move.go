@@ -52,6 +52,8 @@ func (s CLI) moveResource(ctx context.Context, name api.ResourceName, to string,
 	s.Say("  1. A new database is created; the app runs. Takes %s.", cmp.Or(plan.Takes, "no time, there is one already"))
 	s.Say("  2. All services and timers of the app stop, and requests wait, for as long as a dump and its import take.")
 	s.Say("  3. The app starts with the new database. The old one is kept as %s, until you delete it.", plan.Kept)
+	s.Say("Only the database of the app moves, without roles and grants.")
+	s.noteOthers(ctx, rack, app, name)
 	if !yes {
 		if err := s.Confirm(ctx, "Move it now?"); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,6 +34,7 @@ func (s CLI) restoreResourceCommand() *cobra.Command {
 			if r.backup, err = chooseBackup(ctx, rack, app, api.ResourceName(args[0]), args[1:]); err != nil {
 				return err
 			}
+			r.noteBackup()
 			if !yes {
 				if err := s.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with backup %s, created %s?", r.into, app,
 					r.backup.ID, s.Ago(r.backup.Created))); err != nil {
@@ -71,6 +73,20 @@ type restored struct {
 	Restored   api.BackupID     `json:"restored"`
 }
 
+// noteBackup says what the backup leaves out, or why it is not proved. It goes where the question does.
+func (r restore) noteBackup() {
+	note := r.backup.Message
+	if r.backup.Partial() {
+		if !strings.Contains(note, api.BackupPartial) { // an older rack does not say so
+			note = strings.TrimPrefix(note+"; "+api.BackupPartial, "; ")
+		}
+		note += "; in a new volume, other databases and roles will not be there"
+	}
+	if note != "" {
+		fmt.Fprintf(r.Err, "Note on backup %s: %s\n", r.backup.ID, shell.OneLine(note))
+	}
+}
+
 func (r restore) run(ctx context.Context, noBackup bool) (done restored, err error) {
 	done = restored{Resource: r.into, Restored: r.backup.ID}
 	if !noBackup {
@@ -96,10 +112,14 @@ func (r restore) run(ctx context.Context, noBackup bool) (done restored, err err
 		return done, err
 	}
 	done.Generation, done.Node = now.Current.Number, now.Current.NodeName
+	if r.backup.Partial() {
+		r.Say("Other databases and roles were not restored: backup %s has only the database of the app.", r.backup.ID)
+	}
 	if len(now.Older) > 0 && now.Older[0].Until.After(now.Restore.Ended) {
 		r.Say("What node %s has of the old data is kept for a day; to go back: slipway volumes revert %s -a %s",
 			now.Older[0].NodeName, r.into, r.app)
 	}
+	r.adviseRackBackup()
 	return done, nil
 }
 

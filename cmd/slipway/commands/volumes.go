@@ -121,6 +121,7 @@ func (s CLI) giveUpCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
+			s.adviseRackBackup()
 			s.Say("To see it start: slipway ps -a %s", v.App)
 			return s.Print(now, shell.Nothing)
 		},
@@ -182,7 +183,13 @@ func (s CLI) revert(ctx context.Context, rack *client.Client, v api.VolumeStatus
 	if err != nil {
 		return err
 	}
+	s.adviseRackBackup()
 	return s.Print(v.VolumeRecord, shell.Nothing)
+}
+
+// adviseRackBackup follows a change of the generation in use.
+func (s CLI) adviseRackBackup() {
+	s.Say("Back up the rack now, because its older backups name the old data: slipway rack backup FILE")
 }
 
 // findVolume returns the volume with an ID, or that of a service or resource. Of several, it takes the one that fits.
