@@ -33,7 +33,8 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 	case !readsOld && from.libc != "" && to.libc != "" && from.libc != to.libc:
 		return fmt.Sprintf("%s sorts text differently than %s, which breaks indexes", to.libc, from.libc)
 	case !readsOld && from.debian != 0 && to.debian != 0 && from.debian != to.debian:
-		why := fmt.Sprintf("the C library of Debian %d may sort text differently than that of Debian %d, which breaks indexes",
+		why := fmt.Sprintf(
+			"the C library of Debian %d may sort text differently than that of Debian %d, which breaks indexes",
 			to.debian, from.debian)
 		if from.debian < len(debianNames) {
 			why += "; choose a tag that ends in -" + debianNames[from.debian]

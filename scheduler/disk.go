@@ -53,8 +53,8 @@ func (s *search) nextInPlace(last *api.Process, salt int) (int32, *api.Grant, bo
 	return s.nextDespiteDisk(last.Node, salt)
 }
 
-// nextBesideData returns the node of a database for a separate one, if its disk is nearly full but has the space that is
-// asked for. It is for a search that has found no other node.
+// nextBesideData returns the node of a database for a separate one, if its disk is nearly full but has the space that
+// is asked for. It is for a search that has found no other node.
 func (s *search) nextBesideData(home api.NodeID) (int32, *api.Grant, bool) {
 	i, ok := s.c.index[home]
 	if !ok || !s.c.table[i].diskFull || s.c.nodes[i] == nil || s.c.nodes[i].Disk.Free <= s.q.ask.Disk {

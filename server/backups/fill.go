@@ -130,8 +130,8 @@ func (r *Runner) startFilling(ctx context.Context, record *api.VolumeRecord, b *
 }
 
 // fillingAsk returns what the database that fills a generation reserves. Its node must have room for the real one
-// afterwards. If no node has, and the real one can stay where it is, it asks only for what it writes. The scheduler then
-// keeps it on that node.
+// afterwards. If no node has, and the real one can stay where it is, it asks only for what it writes. The scheduler
+// then keeps it on that node.
 func fillingAsk(v *state.View, k api.ServiceKey, spec *api.ServiceSpec, b *api.Backup) api.Amount {
 	whole := spec.Scale.Ask
 	if s, ok := v.Service(k); ok {
@@ -146,7 +146,8 @@ func fillingAsk(v *state.View, k api.ServiceKey, spec *api.ServiceSpec, b *api.B
 			continue
 		}
 		free := n.Available().Sub(v.Used(n.ID).Amount)
-		if free.Disk >= whole.Disk && free.Memory >= whole.Memory && free.CPU >= whole.CPU && !n.DiskAtLeast(api.DiskNearlyFull) {
+		fits := free.Disk >= whole.Disk && free.Memory >= whole.Memory && free.CPU >= whole.CPU
+		if fits && !n.DiskAtLeast(api.DiskNearlyFull) {
 			return whole
 		}
 		if records := v.VolumesOf(k); len(records) > 0 && records[0].Current.Node == n.ID {

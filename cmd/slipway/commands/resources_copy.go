@@ -54,7 +54,8 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 	})
 }
 
-// noteOthers names the databases of a resource in the rack that an export leaves out. Standard output may have the dump.
+// noteOthers names the databases of a resource in the rack that an export leaves out. Standard output may have
+// the dump.
 func (s CLI) noteOthers(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName) {
 	r, err := rack.Resource(ctx, app, name)
 	script := manifest.ToolsOf(r.Type).Others
