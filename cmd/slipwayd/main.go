@@ -44,14 +44,24 @@ func exitCode(err error) int {
 
 // run is the whole program, which tests call as well.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	root := &cobra.Command{
-		Use: "slipwayd", Short: "The daemon of a Slipway rack", Version: version, SilenceUsage: true, SilenceErrors: true,
-		Long: "slipwayd runs the servers and nodes of a rack. To deploy apps and to manage the rack, use slipway.",
-	}
+	root := rootCommand()
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	err := root.ExecuteContext(ctx)
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// rootCommand builds the tree of commands.
+func rootCommand() *cobra.Command {
+	root := &cobra.Command{
+		Use: "slipwayd", Short: "The daemon of a Slipway rack", Version: version, SilenceUsage: true, SilenceErrors: true,
+		Long: "slipwayd runs the servers and nodes of a rack. To deploy apps and to manage the rack, use slipway.",
+	}
 	root.AddCommand(
 		devCommand(), serverCommand(), agentCommand(), routerCommand(), downCommand(), imageCommand(), inspectCommand(),
 		simCommand(), check.Command(), setupCommand(), restoreCommand(), recoverCommand(), adminTokenCommand(),
@@ -64,11 +74,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 			Run: func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), version) },
 		},
 	)
-	err := root.ExecuteContext(ctx)
-	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
-		return nil
-	}
-	return err
+	return root
 }
 
 // newLogger logs to a file, or to stderr when path is empty.
