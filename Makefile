@@ -10,7 +10,7 @@ LDFLAGS  = -s -w -X main.version=$(VERSION)
 export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
-.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries vm engine arm64 mutants generate fmt deb
+.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries vm engine arm64 mutants generate reference fmt deb release audit
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/install.md)
@@ -45,18 +45,31 @@ build:
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog
 
 ## cli: the command line for other systems, in bin/
+cli: OUT = bin
 cli:
 	@for system in linux darwin windows; do for arch in amd64 arm64; do \
 		test $$system = windows && end=.exe || end=; \
-		echo "bin/slipway-$$system-$$arch$$end"; \
-		GOOS=$$system GOARCH=$$arch $(GO) build -ldflags '$(LDFLAGS)' -o "bin/slipway-$$system-$$arch$$end" ./cmd/slipway || exit 1; \
+		echo "$(OUT)/slipway-$$system-$$arch$$end"; \
+		GOOS=$$system GOARCH=$$arch $(GO) build -ldflags '$(LDFLAGS)' -o "$(OUT)/slipway-$$system-$$arch$$end" ./cmd/slipway || exit 1; \
 	done; done
 
 ## deb: the Debian package, in bin/ (see docs/install.md)
 deb: OUT = bin
 deb:
 	$(GO) build -ldflags '$(LDFLAGS)' -o '$(OUT)/' ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog
-	@scripts/deb.sh '$(VERSION)' '$(OUT)' '$(OUT)'
+	@GO="$(GO)" scripts/deb.sh '$(VERSION)' '$(OUT)' '$(OUT)'
+
+## release: what can be published, in bin/release: the command line for each system, the package, and their checksums
+release:
+	rm -rf bin/release
+	@$(MAKE) --no-print-directory cli deb OUT=bin/release VERSION='$(VERSION)'
+	cd bin/release && rm slipway slipwayd sliplog && sha256sum slipway* >SHA256SUMS
+
+## audit: known vulnerabilities that the programs and the public Go packages can reach; needs the Go vulnerability
+##     database, so `make test` leaves it out; with VULNDB=file:///path: a copy of the database
+audit: VULNDB = https://vuln.go.dev
+audit:
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -db '$(VULNDB)' ./cmd/... ./api/... ./manifest/...
 
 ## install: what a node and the tests need, on Debian and Ubuntu; elsewhere the list of what is missing
 install: node browser bin/tools/promtool
@@ -82,7 +95,7 @@ AXE = axe-core-4.14.1
 ## test: everything that CI runs; anew each time, for Go does not see that programs have changed which tests build
 test: export RAPID_SEED = 1# the same cases in each run; `make properties` looks for new ones
 test: install lint race
-	@scripts/install.sh rsyslogd mkfs.ext4
+	@scripts/install.sh rsyslogd mkfs.ext4 lexgrog dh_bash-completion zsh fish
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	GOGC=200 $(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -artifacts -outputdir bin/artifacts $(LONG) $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy $(RACED))")
 	@$(MAKE) --no-print-directory mutants
@@ -209,6 +222,10 @@ generate:
 	GOBIN=$(CURDIR)/bin/tools $(GO) install google.golang.org/protobuf/cmd/protoc-gen-go
 	GOBIN=$(CURDIR)/bin/tools $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.1
 	PATH=$(CURDIR)/bin/tools:$$PATH $(GO) generate ./api/pb
+
+## reference: docs/cli.md and docs/slipwayd.md, from the help of the commands
+reference:
+	UPDATE=1 $(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/slipway ./cmd/slipwayd
 
 ## fmt: format the code
 fmt:

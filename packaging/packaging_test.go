@@ -125,7 +125,7 @@ func TestDeb(t *testing.T) {
 	for _, part := range []string{
 		"-rwxr-xr-x root/root", "./usr/bin/slipway\n", "./usr/bin/slipwayd\n", "./usr/bin/sliplog\n", "./lib/systemd/system/slipway-server.service\n",
 		"./lib/systemd/system/slipway-agent.service\n", "drwx------ root/root", "./etc/slipway/server.env\n", "./usr/share/doc/slipway/install.md\n",
-		"./usr/share/slipway/prometheus/alerts.yml\n", "./usr/share/slipway/grafana/slipway.json\n", "./usr/share/bash-completion/completions/slipway\n",
+		"./usr/share/slipway/prometheus/alerts.yml\n", "./usr/share/slipway/grafana/slipway.json\n",
 	} {
 		if !strings.Contains(content, part) {
 			t.Errorf("the package does not have %q", part)
@@ -141,6 +141,72 @@ func TestDeb(t *testing.T) {
 		if got := mustRun(t, filepath.Join(root, "usr/bin", program), arg); !strings.Contains(got, "v9.8.7-test") {
 			t.Errorf("%s %s says %q", program, arg, got)
 		}
+	}
+	t.Run("man", func(t *testing.T) { manPages(t, root) })
+	t.Run("completions", func(t *testing.T) { completions(t, root) })
+}
+
+// manPages reads the man pages of an unpacked package with man.
+func manPages(t *testing.T, root string) {
+	needs(t, "lexgrog", "man-db")
+	t.Setenv("MANWIDTH", "120")
+	for name, parts := range map[string][]string{
+		"slipway":  {"slipway(1)", "Slipway 9.8.7+test", "slipway resources restore RESOURCE [BACKUP]", "--no-backup"},
+		"slipwayd": {"slipwayd(8)", "--standard-http", "<service>.<app>.<domain>"},
+	} {
+		dir := filepath.Join(root, "usr/share/man")
+		page := mustRun(t, "man", "--warnings", "-M", dir, name)
+		for _, part := range parts {
+			if !strings.Contains(page, part) {
+				t.Errorf("man %s does not say %q", name, part)
+			}
+		}
+		if m := regexp.MustCompile("(?m)^troff:.*|.*(#slipway|```|<!--).*").FindString(page); m != "" {
+			t.Errorf("man %s has a warning, or Markdown: %s", name, m)
+		}
+		file := strings.TrimSpace(mustRun(t, "man", "-w", "-M", dir, name))
+		if whatis := mustRun(t, "lexgrog", file); !strings.Contains(whatis, `"`+name+" - ") {
+			t.Errorf("whatis would say %s", whatis)
+		}
+	}
+}
+
+// completions lets each shell find the completions of an unpacked package, and complete the word $2 after the program $1.
+func completions(t *testing.T, root string) {
+	t.Setenv("PATH", root+"/usr/bin:"+os.Getenv("PATH"))
+	t.Setenv("XDG_DATA_DIRS", root+"/usr/share")
+	for _, name := range []string{"HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_CACHE_HOME"} {
+		t.Setenv(name, t.TempDir())
+	}
+	for _, c := range []struct {
+		debian, installed string
+		shell             []string
+	}{
+		{"bash-completion", "/usr/share/bash-completion/bash_completion", []string{"bash", "-c", `
+			. /usr/share/bash-completion/bash_completion
+			_completion_loader "$1"
+			compopt() { :; } # needs a terminal
+			COMP_WORDS=("$1" "$2") COMP_CWORD=1 COMP_LINE="$1 $2" COMP_POINT=$((${#1} + 1 + ${#2}))
+			$(complete -p "$1" | sed 's/.*-F \([^ ]*\).*/\1/') && echo "${COMPREPLY[@]}"`, "bash"}},
+		// Only a terminal gets the candidates of _describe, so this one prints them.
+		{"zsh", "/usr/bin/zsh", []string{"zsh", "-fc", `
+			fpath=($XDG_DATA_DIRS/zsh/vendor-completions $fpath)
+			autoload compinit && compinit -uD
+			_describe() { print -l $completions }
+			words=($1 $2) CURRENT=2
+			$_comps[$1]`, "zsh"}},
+		{"fish", "/usr/bin/fish", []string{"fish", "-c", `complete -C "$argv"`}},
+	} {
+		t.Run(c.shell[0], func(t *testing.T) {
+			if _, err := os.Stat(c.installed); err != nil {
+				t.Skipf("Debian's %s is not installed", c.debian)
+			}
+			for program, word := range map[string]string{"slipway": "deploy", "slipwayd": "setup"} {
+				if got := mustRun(t, c.shell[0], append(c.shell[1:], program, word[:3])...); !strings.HasPrefix(got, word) {
+					t.Errorf("%s %s is completed with %q", program, word[:3], got)
+				}
+			}
+		})
 	}
 }
 

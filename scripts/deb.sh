@@ -45,8 +45,20 @@ put 0644 README.md docs/*.md usr/share/doc/slipway
 install -m 0644 LICENSE "$root/usr/share/doc/slipway/copyright"
 gzip -9n <CHANGELOG.md >"$root/usr/share/doc/slipway/changelog.gz"
 chmod 0644 "$root/usr/share/doc/slipway/changelog.gz"
-install -d "$root/usr/share/bash-completion/completions"
-"$bin/slipway" completion bash >"$root/usr/share/bash-completion/completions/slipway"
+output() { # output TO COMMAND…, a file below the root with what the command prints
+	to=$root/$1
+	shift
+	install -D -m 0644 /dev/null "$to"
+	"$@" >"$to"
+}
+for program in slipway slipwayd; do
+	output "usr/share/bash-completion/completions/$program" "$bin/$program" completion bash
+	output "usr/share/zsh/vendor-completions/_$program" "$bin/$program" completion zsh
+	output "usr/share/fish/vendor_completions.d/$program.fish" "$bin/$program" completion fish
+done
+output usr/share/man/man1/slipway.1 scripts/man.sh docs/cli.md 1 "$version"
+output usr/share/man/man8/slipwayd.8 scripts/man.sh docs/slipwayd.md 8 "$version"
+gzip -9n "$root"/usr/share/man/man?/*
 chmod 0700 "$root/etc/slipway"
 
 install -d "$root/DEBIAN"

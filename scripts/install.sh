@@ -16,6 +16,8 @@ package() {
 	mkfs.ext4) echo e2fsprogs ;;
 	ssh) echo openssh-client ;;
 	rsyslogd) echo rsyslog ;;
+	lexgrog) echo man-db ;;
+	dh_bash-completion) echo bash-completion ;;
 	ss) echo iproute2 ;;
 	*) echo "$1" ;;
 	esac
