@@ -237,6 +237,14 @@ func (b *Browser) Picture(file string) {
 	}
 }
 
+// Window returns a PNG of what a window of this size shows of the page.
+func (b *Browser) Window(width, height int64) []byte {
+	b.t.Helper()
+	run(b, "set the size", call(emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: width,
+		Height: height, DeviceScaleFactor: 1}))
+	return run(b, "take a picture", chromedp.CaptureScreenshot())
+}
+
 // auditor is where `make browser` puts axe-core, below the root of the repository.
 const auditor = ".axe/axe.min.js"
 

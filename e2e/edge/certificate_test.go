@@ -3,7 +3,6 @@ package edge
 import (
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -31,8 +30,8 @@ func TestCertificate(t *testing.T) {
 	dns.Set(host, balancer)
 	authority := acmetest.New(t, acmetest.Config{DNS: dns, HTTPPort: 80, TLSPort: 443})
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess, Flags: []string{"--resolver", dns.Addr}})
-	forward(t, balancer+":80", r.HTTP)
-	forward(t, balancer+":443", r.HTTPS)
+	acmetest.Forward(t, balancer+":80", r.HTTP)
+	acmetest.Forward(t, balancer+":443", r.HTTPS)
 	roots := filepath.Join(r.Dir, "roots.pem")
 	if err := os.WriteFile(roots, []byte(authority.Roots), 0o600); err != nil {
 		t.Fatal(err)
@@ -53,38 +52,4 @@ func TestCertificate(t *testing.T) {
 		res.Body.Close()
 		return res.Status, res.StatusCode == http.StatusOK
 	})
-}
-
-// forward passes the connections to an address on to a port of the rack, like a balancer.
-func forward(t *testing.T, from string, to int) {
-	t.Helper()
-	l, err := net.Listen("tcp", from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			in, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go join(in, fmt.Sprint("127.0.0.1:", to))
-		}
-	}()
-}
-
-// join connects a client with an address until both have finished.
-func join(in net.Conn, addr string) {
-	defer in.Close()
-	out, err := net.Dial("tcp", addr)
-	if err != nil {
-		return
-	}
-	defer out.Close()
-	go func() {
-		_, _ = io.Copy(out, in) // the other direction ends the connection
-		_ = out.(*net.TCPConn).CloseWrite()
-	}()
-	_, _ = io.Copy(in, out)
 }

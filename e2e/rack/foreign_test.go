@@ -3,15 +3,10 @@ package rack
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"slipway/e2e/browser"
 )
 
 // TestAppsOfOthers deploys open-source services that nobody wrote for this rack: their source
@@ -19,9 +14,8 @@ import (
 func TestAppsOfOthers(t *testing.T) {
 	t.Parallel()
 	r := start(t)
-	r.BaseImages("busybox", "golang", "postgres", "redis")
+	r.BaseImages("busybox", "golang")
 	go r.favourBuilds()
-	t.Run("shop", func(t *testing.T) { r.on(t).shops() })
 	t.Run("httpbin", func(t *testing.T) { r.on(t).echoes() })
 	t.Run("queue", func(t *testing.T) { r.on(t).queues() })
 }
@@ -38,85 +32,6 @@ func (r *rack) favourBuilds() {
 		}
 		time.Sleep(time.Second) // polls
 	}
-}
-
-// shops deploys what the README points to after hello: one command brings up a page, a worker, a timer and two
-// databases, and a migration has run once before.
-func (r *rack) shops() {
-	r.Must("deploy", "../../examples/shop")
-	base := fmt.Sprintf("https://web.shop.localhost:%d", r.HTTPS)
-	contains(r.T, "the first visit", fetch(base), "1 visits in postgres, 1 in redis")
-	if out := r.Must("run", "worker", "-a", "shop", "--", "shop", "report"); !strings.Contains(out, "1 visits, 0 orders sent") {
-		r.T.Errorf("a report: %s", out)
-	}
-	databases := func() string {
-		return r.Must("ps", "-a", "shop", "-s", "resource-database") + r.Must("ps", "-a", "shop", "-s", "resource-cache")
-	}
-	ids := regexp.MustCompile(`(?m)^p\w+`)
-	before := ids.FindAllString(databases(), -1)
-	sale := filepath.Join(r.Dir, "shop")
-	if err := os.CopyFS(sale, os.DirFS("../../examples/shop")); err != nil {
-		r.T.Fatal(err)
-	}
-	writeFile(r.T, filepath.Join(sale, "page.html"), "Sale! $database visits")
-	r.Must("build", sale, "-a", "shop")
-	r.watched("shop", "v2")
-	contains(r.T, "the second visit", fetch(base), "Sale! 2 visits")
-	r.Must("deploy", "../../examples/shop")
-	if after := ids.FindAllString(databases(), -1); len(before) != 2 || !slices.Equal(before, after) {
-		r.T.Errorf("deployments replaced databases: %q, then %q", before, after)
-	}
-	contains(r.T, "the third visit", fetch(base), "3 visits in postgres, 3 in redis")
-	if n := strings.Count(r.Must("logs", "--no-follow", "--since", "0", "-a", "shop"), "the tables are there"); n != 3 {
-		r.T.Errorf("the migration ran %d times in 3 deployments", n)
-	}
-	// The schedule has a run each minute.
-	r.Await("line of the timer", 90*time.Second, func() (string, bool) {
-		out := r.Must("logs", "--no-follow", "-a", "shop")
-		return out + r.Must("timers", "-a", "shop"), strings.Contains(out, "3 visits, 0 orders sent")
-	})
-	r.Must("apps", "delete", "shop", "--yes")
-}
-
-// watched deploys a release in the console, and follows it on a page that is loaded once. The pictures of the pages are
-// artifacts of the test.
-func (r *rack) watched(app, version string) {
-	r.T.Helper()
-	if _, err := exec.LookPath("chromium"); err != nil {
-		r.Must("releases", "promote", version, "-a", app)
-		return
-	}
-	link := document[struct{ URL string }](r, "console", "--json").URL
-	b := browser.Open(r.T, link)
-	look := func(page string) {
-		for _, width := range []int64{390, 1920, 1024} { // which shows all links
-			b.Look(width, false)
-			b.Picture(filepath.Join(r.T.ArtifactDir(), fmt.Sprintf("%s-%d.png", page, width)))
-		}
-		b.Audit(page)
-	}
-	b.Go(link)
-	b.Await("signs you in once")
-	b.Click("Sign in")
-	b.Await("Nothing is wrong")
-	look("rack")
-	b.Click(app)
-	b.Await("Timers")
-	look("app")
-	b.Click("Releases")
-	b.Click(version)
-	b.Await("Another build")
-	look("release")
-	b.Click("Deploy " + version)
-	b.Await("/deployments/")
-	b.Eval("window.loaded = 'once'")
-	look("underway")
-	b.Await(version + " is live")
-	b.Await("verified")
-	if is := b.Eval("window.loaded"); is != "once" {
-		r.T.Errorf("the page has been loaded again while %s was deployed", version)
-	}
-	look("deployment")
 }
 
 // echoes deploys a service that tells a request what it looks like.

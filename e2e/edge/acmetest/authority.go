@@ -42,6 +42,8 @@ type Authority struct {
 	Roots string
 	// Signers check the certificates that the authority signs.
 	Signers *x509.CertPool
+	// SignersPEM has the same certificates, for other programs.
+	SignersPEM string
 	// Manage is the handler for what tests change.
 	Manage http.Handler
 }
@@ -80,7 +82,8 @@ func New(t testing.TB, cfg Config) *Authority {
 		Directory: s.URL + wfe.DirectoryPath, Signers: x509.NewCertPool(), Manage: front.ManagementHandler(),
 		Roots: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})),
 	}
-	if !a.Signers.AppendCertsFromPEM(signer.GetRootCert(0).PEM()) {
+	a.SignersPEM = string(signer.GetRootCert(0).PEM())
+	if !a.Signers.AppendCertsFromPEM([]byte(a.SignersPEM)) {
 		t.Fatal("the authority has no root")
 	}
 	return a
