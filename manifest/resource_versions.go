@@ -33,9 +33,8 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 	case !readsOld && from.libc != "" && to.libc != "" && from.libc != to.libc:
 		return fmt.Sprintf("%s sorts text differently than %s, which breaks indexes", to.libc, from.libc)
 	case !readsOld && from.debian != 0 && to.debian != 0 && from.debian != to.debian:
-		why := fmt.Sprintf(
-			"the C library of Debian %d may sort text differently than that of Debian %d, which breaks indexes",
-			to.debian, from.debian)
+		const sorts = "the C library of Debian %d may sort text differently than that of Debian %d"
+		why := fmt.Sprintf(sorts+", which breaks indexes", to.debian, from.debian)
 		if from.debian < len(debianNames) {
 			why += "; choose a tag that ends in -" + debianNames[from.debian]
 		}
@@ -64,7 +63,9 @@ type program struct {
 }
 
 // debianNames are the names of the releases of Debian, as tags have them.
-var debianNames = []string{8: "jessie", 9: "stretch", 10: "buster", 11: "bullseye", 12: "bookworm", 13: "trixie", 14: "forky"}
+var debianNames = []string{
+	8: "jessie", 9: "stretch", 10: "buster", 11: "bullseye", 12: "bookworm", 13: "trixie", 14: "forky",
+}
 
 // String returns the version.
 func (p program) String() string {
