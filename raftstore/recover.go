@@ -87,26 +87,59 @@ type Recovered struct {
 	Rack  string // name
 }
 
-// Recover makes the server of dir (Config.Dir) the only voter of its rack, in a new epoch. So the lost servers cannot
-// talk to it if they come back. It keeps everything in this directory that was acknowledged. If several servers have
-// survived, use the one with the newest log. The server must not be running. A call that was interrupted can be
-// repeated.
-func Recover(dir string, self Member) (Recovered, error) {
-	var done Recovered
+// NewestEntry returns the term and the index of the newest entry that the server of dir has; zeros if it has none. Of
+// two servers, the one with the higher term has the newer log, and with equal terms the one with the higher index. The
+// server must not be running.
+func NewestEntry(dir string) (term, index uint64, err error) {
+	log, snaps, err := openSurvivor(dir)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer log.Close()
+	known, err := snaps.List()
+	if err != nil {
+		return 0, 0, fmt.Errorf("recover: list snapshots: %w", err)
+	}
+	if len(known) > 0 {
+		term, index = known[0].Term, known[0].Index
+	}
+	last, err := log.LastIndex()
+	if err != nil || last <= index {
+		return term, index, err
+	}
+	var entry raft.Log
+	err = log.GetLog(last, &entry)
+	return entry.Term, entry.Index, err
+}
+
+// openSurvivor opens the log and the snapshots of a server that does not run.
+func openSurvivor(dir string) (*boltlog.Log, *raft.FileSnapshotStore, error) {
 	if !HasState(dir) {
-		return done, api.Errorf(api.CodeNotFound,
+		return nil, nil, api.Errorf(api.CodeNotFound,
 			"%s holds no state of a rack; give the data directory of a server that survived", dir)
 	}
 	log, err := boltlog.Open(filepath.Join(dir, LogFile))
 	if err != nil {
-		return done, fmt.Errorf("recover (is slipwayd stopped?): %w", err)
+		return nil, nil, fmt.Errorf("recover (is slipwayd stopped?): %w", err)
+	}
+	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, raftLogger(nil))
+	if err != nil {
+		return nil, nil, errors.Join(fmt.Errorf("recover: open snapshots: %w", err), log.Close())
+	}
+	return log, snaps, nil
+}
+
+// Recover makes the server of dir (Config.Dir) the only voter of its rack, in a new epoch. So the lost servers cannot
+// talk to it if they come back. It keeps everything in this directory that was acknowledged. If several servers have
+// survived, use the one with the newest log (NewestEntry). The server must not be running. A call that was
+// interrupted can be repeated.
+func Recover(dir string, self Member) (Recovered, error) {
+	var done Recovered
+	log, snaps, err := openSurvivor(dir)
+	if err != nil {
+		return done, err
 	}
 	defer log.Close()
-	quiet := raftLogger(nil)
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, quiet)
-	if err != nil {
-		return done, fmt.Errorf("recover: open snapshots: %w", err)
-	}
 	last, err := log.LastIndex()
 	if err != nil {
 		return done, fmt.Errorf("recover: %w", err)
@@ -128,7 +161,7 @@ func Recover(dir string, self Member) (Recovered, error) {
 		return done, err
 	}
 	conf := raft.DefaultConfig()
-	conf.LocalID, conf.Logger = raft.ServerID(self.ID), quiet
+	conf.LocalID, conf.Logger = raft.ServerID(self.ID), raftLogger(nil)
 	m := &replay{fsm: fsm{state: state.New(), publish: func(*state.View, []state.Result) {}}}
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(self.Addr))
 	if err := raft.RecoverCluster(conf, m, log, log, snaps, transport, self.soleVoter()); err != nil {

@@ -35,6 +35,10 @@ func TestOneSurvivorBecomesTheRack(t *testing.T) {
 		c.stop(id)
 	}
 	dir := c.dirs[survivor]
+	term, index, err := NewestEntry(dir)
+	if err != nil || term == 0 || index < 40 {
+		t.Errorf("after 40 changes, the log ends with term %d, entry %d: %v", term, index, err)
+	}
 	if err := SetEpoch(dir, NewEpoch("")); err != nil {
 		t.Fatal(err)
 	}

@@ -62,6 +62,11 @@ func Recover(cfg Config) (raftstore.Recovered, error) {
 	return raftstore.Recover(raftDir(cfg), raftstore.Member{ID: id.Name().ID, Addr: cfg.RaftAddr})
 }
 
+// NewestEntry returns the term and the index of the newest entry in the log of a server that does not run.
+func NewestEntry(cfg Config) (term, index uint64, err error) {
+	return raftstore.NewestEntry(raftDir(cfg))
+}
+
 // restoreIdentity creates the certificate of a server that was restored from a backup. The authority is in the state,
 // and the keyring decrypts it.
 func restoreIdentity(ctx context.Context, cfg Config, dir string) (*machine.Identity, *keyring.Keyring, error) {

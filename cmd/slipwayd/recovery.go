@@ -78,17 +78,26 @@ func readPassphrase(file string, in io.Reader) (string, error) {
 // recoverCommand recovers a rack from one server when most others are lost.
 func recoverCommand() *cobra.Command {
 	var f serverFlags
-	survivor := false
+	survivor, compare := false, false
 	cmd := &cobra.Command{
 		Use: "recover --survivor", Short: "Recover a rack from one surviving server", Args: cobra.NoArgs,
 		Long: `Make this server the only one of its rack. Do this when most servers are lost for good and there is no
-leader any more. Stop slipwayd first, and choose the server with the newest log. Changes that only the lost
-servers had are lost. If those servers come back, the rack refuses them: empty their data directories and join
-them again.
+leader any more. Stop slipwayd first. Changes that only the lost servers had are lost. If those servers come
+back, the rack refuses them: empty their data directories and join them again.
+
+If several servers have survived, stop them all, and run this command with --compare on each. Recover the one
+with the highest term, and among those the one with the highest entry.
 
 With the package, --dir is /var/lib/slipway/server.`,
 		Example: "  slipwayd recover --survivor --dir /var/lib/slipway/server --advertise 192.0.2.2",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if compare {
+				term, index, err := server.NewestEntry(f.config(slog.New(slog.DiscardHandler)))
+				if err == nil {
+					fmt.Fprintf(cmd.OutOrStdout(), "The log of this server ends with term %d, entry %d.\n", term, index)
+				}
+				return err
+			}
 			if !survivor {
 				return api.Errorf(api.CodeInvalid,
 					"this loses the changes that only other servers have; add --survivor if this is the server that survived")
@@ -107,6 +116,7 @@ With the package, --dir is /var/lib/slipway/server.`,
 		},
 	}
 	cmd.Flags().BoolVar(&survivor, "survivor", false, "this is the server that survived")
+	cmd.Flags().BoolVar(&compare, "compare", false, "only print where the log ends, to choose among survivors")
 	cmd.Flags().StringVar(&f.dir, "dir", "/var/lib/slipway", "data directory")
 	cmd.Flags().StringVar(&f.raftAddr, "raft-addr", "127.0.0.1:7422", "address for the other servers")
 	cmd.Flags().StringVar(&f.advertise, "advertise", "", "IP address where other machines reach this one")
