@@ -11,7 +11,8 @@ type ResourceInfo struct {
 	Name ResourceName `json:"name"`
 	Type string       `json:"type"`
 	// Status is running, starting, deleting, elsewhere (the environment has its URL), unsupported (the rack cannot run
-	// this type), or detached (it is no longer in the manifest, and its data are kept).
+	// this type), lost (somebody has deleted it at AWS), or detached (it is no longer in the manifest, and its data are
+	// kept).
 	Status string `json:"status"`
 	// URL is the URL for services; "" for callers who may not see environments.
 	URL string `json:"url,omitempty"`

@@ -101,6 +101,9 @@ func (s *Server) managedInfo(ctx context.Context, r *state.ManagedResource) (api
 	if r.Phase == managed.Deleting {
 		info.Waiting = r.Problem
 	}
+	if info.Status == "running" && r.State == state.ManagedLost {
+		info.Status = "lost"
+	}
 	describeClient(&info, r)
 	if r.Address == "" || !s.cfg.Callers.CanExec(ctx) {
 		return info, nil
