@@ -54,7 +54,7 @@ func (s *search) aws(a *api.App) {
 		s.add(api.Trouble{
 			Kind: api.TroubleAWS, App: a.Name, Object: "variables", State: "refused",
 			Summary: "variables cannot be read from AWS", Evidence: []string{values.Problem},
-			Next: []string{command(a.Name, "events")},
+			Next: []string{command(a.Name, "events", "--last", "20")},
 		})
 	}
 }
@@ -73,6 +73,9 @@ func (s *search) resourcesAtAWS(app api.AppName) {
 		switch {
 		case r.State == state.ManagedLost:
 			t.State, t.Summary, t.Urgent = "gone", fmt.Sprintf("%s is gone at AWS", r.Name), true
+			if app != "" {
+				t.Advice = "When a new one runs, give the services its address: " + command(app, "restart")
+			}
 		case r.State == state.ManagedFull:
 			t.State, t.Summary, t.Urgent = "full", fmt.Sprintf("the storage of %s is full", r.Name), true
 		case r.Refused():

@@ -15,7 +15,9 @@ const backupAge = 30 * time.Hour
 func (s *search) backups(a *api.App) {
 	for k, proved := range backups.LastVerifiedOf(s.v, a) {
 		name := string(k.Service.Resource())
-		last, good := lastBackups(s.v.Backups(a.Name, k.Service))
+		all := s.v.Backups(a.Name, k.Service)
+		last, good := lastBackups(all)
+		refused := s.refusedByBucket(last, all)
 		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,
 			Next: []string{command(a.Name, "resources", "backups"), command(a.Name, "resources", "backup", name)}}
 		late := s.Now.Sub(proved) > backupAge
@@ -29,10 +31,11 @@ func (s *search) backups(a *api.App) {
 			t.Evidence = []string{fmt.Sprintf("backup %s%s", last.ID, AfterColon(last.Message))}
 		case late:
 			t.State, t.Summary, t.Since, t.Urgent = "late", "the backup of "+name+" is late", proved.Add(backupAge), true
-		case s.notStored(last):
+		case refused != nil:
 			t.State, t.Summary, t.Since = "unstored", "the last backup of "+name+" is not in the bucket", last.Ended
-			t.Evidence, t.Next = []string{last.StoreProblem}, t.Next[:1]
-			t.Advice = "An admin can see the bucket with: " + command("", "rack", "bucket")
+			t.Evidence, t.Next = []string{refused.StoreProblem}, t.Next[:1]
+			t.Advice = "The rack tries again every ten minutes, and at once when the bucket is set again. " +
+				"An admin can see the bucket with: " + command("", "rack", "bucket")
 		default:
 			continue
 		}
@@ -63,8 +66,21 @@ func lastBackups(all []*api.Backup) (last, proved *api.Backup) {
 	return last, proved
 }
 
-// notStored reports whether the rack has a bucket, and could not store a backup in it. b may be nil.
-func (s *search) notStored(b *api.Backup) bool {
-	_, wanted := s.v.BackupStore()
-	return wanted && b != nil && b.StoreProblem != ""
+// refusedByBucket returns the newest backup that the bucket has refused, unless it has the last one; nil for none.
+// After a refusal the rack pauses, so a later backup is not stored either, but has no problem of its own yet. last may
+// be nil.
+func (s *search) refusedByBucket(last *api.Backup, all []*api.Backup) *api.Backup {
+	store, wanted := s.v.BackupStore()
+	if !wanted || last == nil || last.Elsewhere == store.URL() {
+		return nil
+	}
+	for _, b := range all {
+		if b.StoreProblem != "" {
+			return b
+		}
+		if b.Elsewhere == store.URL() {
+			break // the bucket has worked since
+		}
+	}
+	return nil
 }

@@ -217,6 +217,14 @@ func TestBackupIsNotInTheBucket(t *testing.T) {
 	b := backup(api.BackupProved, "")
 	r.apply(state.StoreBackup{Name: state.BackupName(&b), Problem: "access denied"})
 	r.says(r.want("backup/shop/db unstored")[0], "access denied")
+	b = backup(api.BackupProved, "") // while the rack pauses after the refusal
+	r.says(r.want("backup/shop/db unstored")[0], "access denied")
+	r.apply(state.StoreBackup{Name: state.BackupName(&b), Elsewhere: store.URL()})
+	r.want()
+	b = backup(api.BackupProved, "")
+	r.want()
+	r.apply(state.StoreBackup{Name: state.BackupName(&b), Problem: "access denied"})
+	r.want("backup/shop/db unstored")
 	r.apply(state.RemoveBackupStore{})
 	r.want()
 }

@@ -105,13 +105,19 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 	if node, away := s.lostNode(x); away {
 		t.Cause = api.TroubleKey(api.TroubleNode, "", string(node.ID))
 		t.Evidence = append(t.Evidence, fmt.Sprintf("it ran on node %s, which is away", nodeName(node)))
-	} else if culprit != nil && !culprit.Observed.Started.IsZero() {
+	} else if culprit != nil && s.hasLogs(culprit) {
 		t.Next = append(t.Next, logsOf(culprit))
 	}
 	if l == nil && x.record.Waiting != "" && !x.broke() {
 		t.Next = append(t.Next, command(a.Name, "explain", string(spec.Name)))
 	}
 	return t, true
+}
+
+// hasLogs reports whether a process has started, and the node with its logs is still in the rack.
+func (s *search) hasLogs(p *api.Process) bool {
+	_, known := s.v.Node(p.Node)
+	return known && !p.Observed.Started.IsZero()
 }
 
 // missing reports whether copies are missing that are not simply on their way, since when, and why.
