@@ -117,3 +117,10 @@ func (c *Cloud) queue(action string, in *queueCall) (any, *refusal) {
 	}
 	return map[string]any{"QueueUrl": base + id}, nil
 }
+
+// DeleteQueue deletes a queue, as somebody does at AWS.
+func (c *Cloud) DeleteQueue(id string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.queues, id)
+}

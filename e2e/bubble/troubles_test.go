@@ -135,8 +135,8 @@ func TestAllTellTheSameTroubles(t *testing.T) {
 	})
 }
 
-// importCertificate imports a certificate that is valid from now on, for a while.
-func (r *rack) importCertificate(host string, life time.Duration) api.Certificate {
+// certificate returns a certificate that is valid from now on, for a while, and its key.
+func (r *rack) certificate(host string, life time.Duration) []byte {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	r.must(nil, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{host}, NotBefore: time.Now(),
@@ -145,8 +145,12 @@ func (r *rack) importCertificate(host string, life time.Duration) api.Certificat
 	r.must(nil, err)
 	secret, err := x509.MarshalECPrivateKey(key)
 	r.must(nil, err)
-	c, err := r.ImportCertificate(r.ctx, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
-		pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: secret})...), "")
+	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: secret})...)
+}
+
+func (r *rack) importCertificate(host string, life time.Duration) api.Certificate {
+	c, err := r.ImportCertificate(r.ctx, r.certificate(host, life), "")
 	r.must(nil, err)
 	return c
 }
