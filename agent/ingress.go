@@ -25,10 +25,10 @@ const (
 	certifyMax   = 5 * time.Second
 	certifyRetry = time.Minute
 	certifyEvery = time.Hour
-	// routesMax is how long processes that the rack has replaced may wait for the router, and routesLook how often they
-	// look.
+	// routesMax is how long processes that the rack has replaced may wait for the router, and routesPoll how often they
+	// check.
 	routesMax  = 500 * time.Millisecond
-	routesLook = 5 * time.Millisecond
+	routesPoll = 5 * time.Millisecond
 )
 
 // heartbeat returns a heartbeat with the status of the router.
@@ -115,14 +115,14 @@ func (a *Agent) applyTable(ctx context.Context, table api.RouteTable) (again tim
 // awaitRoutes waits until the router has the newest table, but not for long. If the rack has given this node up, it did
 // not wait for this router, which may still lead to processes that the node has to end now.
 func (a *Agent) awaitRoutes(ctx context.Context) {
-	for range routesMax / routesLook {
+	for range routesMax / routesPoll {
 		a.mu.Lock()
 		has := a.cfg.Ingress == nil || a.appliedVersion >= a.toldVersion
 		a.mu.Unlock()
 		if has || ctx.Err() != nil {
 			return
 		}
-		time.Sleep(routesLook) // polls
+		time.Sleep(routesPoll) // polls
 	}
 }
 

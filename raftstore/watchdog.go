@@ -26,7 +26,7 @@ var defaultLimits = limits{
 // observation is what the watchdog sees in one check.
 type observation struct {
 	now         time.Time
-	countFrom   time.Time // start of the time that counts; see watchdog.look
+	countFrom   time.Time // start of the time that counts; see watchdog.checkProgress
 	leaderSince time.Time // since when this server is the leader; zero if it is not
 	others      bool      // there are other voters, which can lead
 	busy        time.Time // start of the oldest disk operation; zero for none

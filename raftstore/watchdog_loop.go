@@ -13,8 +13,8 @@ type watchdog struct {
 	leading     chan bool     // capacity 1, what LeaderChanges returns
 	ended       chan struct{} // closed when the loop has ended
 	leaderSince time.Time     // since when this server is the leader; zero if it is not
-	looked      time.Time     // time of the last check
-	countFrom   time.Time     // start of the time that counts; see look
+	checked     time.Time     // time of the last check
+	countFrom   time.Time     // start of the time that counts; see checkProgress
 	offered     time.Time
 	waits       time.Time   // the first check of those in a row that found changes waiting for the leader's loop
 	shutdown    raft.Future // of Raft, once the server was silenced
@@ -35,8 +35,8 @@ func (s *Store) watch() {
 	if l == (limits{}) {
 		l = defaultLimits
 	}
-	w.looked = time.Now()
-	w.countFrom = w.looked
+	w.checked = time.Now()
+	w.countFrom = w.checked
 	tick := time.NewTicker(l.tick)
 	defer tick.Stop()
 	for {
@@ -67,12 +67,12 @@ func (w *watchdog) lead(leads bool) {
 	w.leading <- leads // this goroutine is the only one that sends
 }
 
-// look records the time of a check. Since the last one, the machine may have been suspended, or too busy to run this
-// program. Of such a pause, only the first part, as long as most, counts for what has made no progress since the given
-// times.
-func (w *watchdog) look(now time.Time, most time.Duration, since ...time.Time) {
-	pause := now.Sub(w.looked) - most
-	w.looked = now
+// checkProgress records the time of a check. Since the last one, the machine may have been suspended, or too busy to
+// run this program. Of such a pause, only the first part, as long as most, counts for what has made no progress since
+// the given times.
+func (w *watchdog) checkProgress(now time.Time, most time.Duration, since ...time.Time) {
+	pause := now.Sub(w.checked) - most
+	w.checked = now
 	if pause <= 0 {
 		return
 	}
@@ -112,8 +112,8 @@ func (s *Store) observe(most time.Duration) observation {
 		g.loop, g.loopWaits = s.cfg.Loop(s.View().Index())
 	}
 	g.loop = w.stuckSince(time.Now(), g.loop, g.loopWaits)
-	w.look(time.Now(), most, g.busy, g.leaderSince, g.loop)
-	g.now, g.countFrom = w.looked, w.countFrom
+	w.checkProgress(time.Now(), most, g.busy, g.leaderSince, g.loop)
+	g.now, g.countFrom = w.checked, w.countFrom
 	if w.asking.CompareAndSwap(false, true) {
 		go func() { // ends when the disk answers
 			w.full.Store(s.log.DiskFull())

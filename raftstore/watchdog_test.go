@@ -452,11 +452,11 @@ func TestASilencedReplicaSendsNothing(t *testing.T) {
 // gets little CPU time, it still detects such a disk.
 func TestPausesCountInPart(t *testing.T) {
 	start := time.Unix(100, 0)
-	w := &watchdog{looked: start, countFrom: start}
+	w := &watchdog{checked: start, countFrom: start}
 	busy := start
 	at := func(d time.Duration) time.Duration {
 		now := start.Add(d)
-		w.look(now, time.Second, busy)
+		w.checkProgress(now, time.Second, busy)
 		return min(now.Sub(busy), now.Sub(w.countFrom))
 	}
 	for _, c := range []struct{ at, counts time.Duration }{

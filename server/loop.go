@@ -114,8 +114,8 @@ func (l *loop) run(ctx context.Context) error {
 	}
 }
 
-// timerLook is the longest that the leader waits for a timer, because the clock may be changed.
-const timerLook = time.Minute
+// timerWaitMax is the longest that the leader waits for a timer, because the clock may be changed.
+const timerWaitMax = time.Minute
 
 // next waits for a reason for another pass, and returns the changes to look at. Services that the last pass left are
 // handled soon, together with new changes. A timer of the state and the check for silent nodes add no changes.
@@ -123,7 +123,7 @@ func (l *loop) next(ctx context.Context, updates <-chan raftstore.Update, due <-
 	var little <-chan time.Time
 	at, any := l.store.View().NextTimer()
 	if any {
-		at = steps.Sooner(at, l.now().Add(timerLook))
+		at = steps.Sooner(at, l.now().Add(timerWaitMax))
 	}
 	if at = steps.Sooner(at, steps.Sooner(l.decider.livenessDue, l.decider.canaryDue)); len(l.decider.left) > 0 {
 		at = l.now()

@@ -17,8 +17,8 @@ const (
 	// initMax is the time limit of an init container, postStartMax that of a postStart command.
 	initMax      = 30 * time.Minute
 	postStartMax = 5 * time.Minute
-	// lookEvery is the longest interval between two checks of an init container.
-	lookEvery = 250 * time.Millisecond
+	// initPollMax is the longest interval between two checks of an init container.
+	initPollMax = 250 * time.Millisecond
 )
 
 // InitOf returns the ID of the init container of a process, and of its log.
@@ -94,7 +94,7 @@ func (c *Engine) initSpec(ctx context.Context, a *api.Assignment) (runtime.Spec,
 // await waits until a container has exited. After initMax it kills the container and reports that it hangs.
 func (c *Engine) await(ctx context.Context, id api.ProcessID) (found runtime.Container, hangs bool, err error) {
 	deadline := time.Now().Add(initMax)
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, lookEvery) {
+	for wait := 10 * time.Millisecond; ; wait = min(2*wait, initPollMax) {
 		found, err = c.Runtime.Inspect(ctx, id)
 		if err != nil || found.State == runtime.ContainerExited || found.State == runtime.ContainerLost {
 			return found, hangs, err
@@ -127,7 +127,7 @@ func (c *Engine) RunLifecycle(ctx context.Context, a *api.Assignment, m api.Mome
 	var said lastLine
 	code, err := c.Runtime.Exec(bounded, a.Process,
 		runtime.ExecSpec{Args: command, Streams: runtime.Streams{Stdout: &said, Stderr: &said}})
-	if main, look := c.Runtime.Inspect(ctx, a.Process); look != nil || main.State != runtime.ContainerRunning {
+	if main, inspectErr := c.Runtime.Inspect(ctx, a.Process); inspectErr != nil || main.State != runtime.ContainerRunning {
 		return "" // the main process has ended too, and its exit explains more
 	}
 	switch {

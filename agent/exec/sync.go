@@ -159,14 +159,14 @@ func compare(root *os.Root, from io.Reader, to io.Writer) error {
 		if err != nil {
 			return api.Errorf(api.CodeInvalid, "read the list of files: %w", err)
 		}
-		if err := out.Encode(look(root, want)); err != nil {
+		if err := out.Encode(statEntry(root, want)); err != nil {
 			return err
 		}
 	}
 }
 
-// look returns what is at the path of an entry. What cannot be read is as good as missing: writing it says why.
-func look(root *os.Root, want tree.Entry) tree.Entry {
+// statEntry returns what is at the path of an entry. What cannot be read is as good as missing: writing it says why.
+func statEntry(root *os.Root, want tree.Entry) tree.Entry {
 	none := tree.Entry{Path: want.Path}
 	name, err := resolve(root, want.Path, false)
 	if err != nil {

@@ -55,7 +55,7 @@ func Watch(
 // reportAfter is the age below which a process is not reported as not responding yet.
 const reportAfter = time.Second
 
-// tooSoon reports whether a status only says that a very young process does not respond yet.
+// tooSoon reports whether a status only says that a process that has just started does not respond yet.
 func tooSoon(v Status, age time.Duration) bool {
 	return v.Health == api.HealthUnknown && v.StopReason == "" && age < reportAfter
 }

@@ -13,7 +13,7 @@ type catalog struct {
 	logs Logs
 
 	mu      sync.Mutex
-	looked  time.Time // when a drain last asked
+	listed  time.Time // when a drain last asked
 	read    time.Time // when the directory was last read
 	changed time.Time // when it had last changed then
 	known   map[string]*process
@@ -36,10 +36,10 @@ const listEvery = 200 * time.Millisecond
 func (c *catalog) list(now time.Time) (map[string]*process, int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now.Sub(c.looked) < listEvery {
+	if now.Sub(c.listed) < listEvery {
 		return c.known, c.version, nil
 	}
-	c.looked = now
+	c.listed = now
 	names, changed, err := entriesOf(c.logs.Root(), c.changed, c.read)
 	if err != nil || names == nil {
 		return c.known, c.version, err

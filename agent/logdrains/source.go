@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// pollMin and pollMax limit the time between two looks at a log that has nothing new. It doubles each time.
+	// pollMin and pollMax limit the time between two polls of a log that has nothing new. It doubles each time.
 	pollMin = 20 * time.Millisecond
 	pollMax = 500 * time.Millisecond
 )
@@ -91,7 +91,7 @@ func (s *source) waiting() int64 {
 	return logfmt.SizeAfter(s.dir, p)
 }
 
-// peek reports whether the log has a next entry, and makes it the head. After a look without one, it does not look
+// peek reports whether the log has a next entry, and makes it the head. After a poll without one, it does not poll
 // again for a while.
 func (s *source) peek(now time.Time) (bool, error) {
 	if s.peeked || s.due.After(now) {

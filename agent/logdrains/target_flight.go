@@ -8,8 +8,8 @@ const (
 	heldMax = 256 << 10
 	// heldFor is how long a receiver may need for what has reached it, while it takes more.
 	heldFor = 10 * time.Second
-	// lookMax is the longest time between two looks that counts. During a longer one, the receiver took nothing.
-	lookMax = time.Second
+	// pollGapMax is the longest time between two polls that counts. During a longer one, the receiver took nothing.
+	pollGapMax = time.Second
 	// frameMax is the size from which the next line has a frame of its own, in bytes.
 	frameMax = 4 << 10
 )
@@ -26,7 +26,7 @@ type flight struct {
 	reached uint64
 	landed  int
 
-	looked time.Time
+	polled time.Time
 	clock  time.Duration // it stands still while the receiver takes nothing
 }
 
@@ -49,14 +49,14 @@ func (f *flight) add(size int) {
 	f.frames = append(f.frames, frame{size: size, lines: 1, end: f.end})
 }
 
-// look forgets the lines that have arrived. pending is how many bytes have not reached the other machine, and held how
-// many of the others the receiver may not have dealt with.
-func (f *flight) look(now time.Time, pending, held uint64) {
+// settle forgets the lines that have arrived. pending is how many bytes have not reached the other machine, and held
+// how many of the others the receiver may not have dealt with.
+func (f *flight) settle(now time.Time, pending, held uint64) {
 	reached := f.written - min(pending, f.written)
 	if pending == 0 || reached > f.reached {
-		f.clock += min(now.Sub(f.looked), lookMax)
+		f.clock += min(now.Sub(f.polled), pollGapMax)
 	}
-	f.looked, f.reached = now, reached
+	f.polled, f.reached = now, reached
 	for ; f.landed < len(f.frames) && f.frames[f.landed].end <= reached; f.landed++ {
 		f.frames[f.landed].at = f.clock
 	}

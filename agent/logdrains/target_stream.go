@@ -60,7 +60,7 @@ func (s *stream) Send(ctx context.Context, lines []logLine) outcome {
 	s.flight.written += uint64(n)
 	switch {
 	case err == nil:
-		s.look()
+		s.settleArrived()
 		return outcome{}
 	case ctx.Err() != nil:
 		s.open.finish()
@@ -104,22 +104,22 @@ func (s *stream) broken(err error) outcome {
 }
 
 func (s *stream) end() {
-	s.look()
+	s.settleArrived()
 	_ = s.open.Close()
 	<-s.open.gone
 	s.open = nil
 }
 
-// look forgets the lines that have arrived.
-func (s *stream) look() {
+// settleArrived forgets the lines that have arrived.
+func (s *stream) settleArrived() {
 	pending, held := s.open.pending()
-	s.flight.look(time.Now(), pending, held)
+	s.flight.settle(time.Now(), pending, held)
 }
 
 // Unsettled returns how many of the newest lines may not have arrived.
 func (s *stream) Unsettled() int {
 	if s.open != nil {
-		s.look()
+		s.settleArrived()
 	}
 	return s.flight.lines
 }
@@ -208,7 +208,7 @@ func (p *packets) Send(ctx context.Context, lines []logLine) outcome {
 
 // Unsettled returns how many of the newest lines may not have arrived.
 func (p *packets) Unsettled() int {
-	p.flight.look(time.Now(), 0, unheardMax)
+	p.flight.settle(time.Now(), 0, unheardMax)
 	return p.flight.lines
 }
 

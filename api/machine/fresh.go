@@ -14,8 +14,8 @@ import (
 const (
 	// renewRetry is the wait after a failed renewal. It is shorter if the certificate expires soon.
 	renewRetry = time.Minute
-	// clockLook is how often the clock is compared with the certificate. Timers do not notice that it was set.
-	clockLook = 10 * time.Second
+	// clockPoll is how often the clock is compared with the certificate. Timers do not notice that it was set.
+	clockPoll = 10 * time.Second
 	// previousFile has the key and the certificate that a node had before its last renewal.
 	previousFile = "previous.pem"
 )
@@ -35,7 +35,7 @@ func (i *Identity) halfLife() time.Time {
 // KeepFresh renews the certificate whenever it is due, until ctx ends. It reports errors to failed.
 func (i *Identity) KeepFresh(ctx context.Context, renew func(context.Context) error, failed func(error)) error {
 	for {
-		wait := min(clockLook, time.Until(i.halfLife()))
+		wait := min(clockPoll, time.Until(i.halfLife()))
 		if i.Due(time.Now()) {
 			err := i.refresh(ctx, renew)
 			if ctx.Err() != nil {

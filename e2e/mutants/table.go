@@ -136,7 +136,7 @@ var Mutants = []Mutant{
 		"if p.Limit = 1; lines > 0 {\n\t\t\treturn p, Decision{Refused: lines}\n\t\t} //", Finder{"./agent/logdrains", "^TestWhatFollowsFromAnAnswer$", ""}},
 	{"ask for a machine twice", "server/steps/pools/size.go", "return m.Phase.Coming() && (",
 		"return m.Phase.Coming() && m.Phase != pools.Asked && (", Finder{"./server/sizing", "^TestPoolsGrow$", ""}},
-	{"take a machine that still runs something", "server/steps/pools/look.go", "\t\tlive = true\n",
+	{"take a machine that still runs something", "server/steps/pools/advance.go", "\t\tlive = true\n",
 		"\t\tlive = len(n.RoutesDraining) > 0\n", Finder{"./server/sizing", "^TestPoolsGrow$", ""}},
 
 	{"a canary overlooks requests that hang", "server/steps/canary/judge.go", "t.Errors, t.Abandoned, t.ClientErrors}",

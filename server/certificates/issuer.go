@@ -24,8 +24,8 @@ import (
 // tellAgain is the wait before an authority is told a new e-mail address again after an error.
 const tellAgain = time.Hour
 
-// authority is the client of an authority. It remembers how long the authority wants to be left alone.
-type authority struct {
+// acmeClient is the client of an authority. It remembers how long the authority wants to be left alone.
+type acmeClient struct {
 	*acme.Client
 	transport *http.Transport
 	now       func() time.Time
@@ -36,9 +36,9 @@ type authority struct {
 	away bool
 }
 
-// authority returns a client for the authority in the state.
-func (r *runner) authority(c *state.Certifier) (*authority, error) {
-	a := &authority{transport: http.DefaultTransport.(*http.Transport).Clone(), now: r.Now}
+// newClient returns a client for the authority in the state.
+func (r *runner) newClient(c *state.Certifier) (*acmeClient, error) {
+	a := &acmeClient{transport: http.DefaultTransport.(*http.Transport).Clone(), now: r.Now}
 	if c.Roots != "" {
 		roots := x509.NewCertPool()
 		if !roots.AppendCertsFromPEM([]byte(c.Roots)) {
@@ -54,10 +54,10 @@ func (r *runner) authority(c *state.Certifier) (*authority, error) {
 	return a, nil
 }
 
-func (a *authority) close() { a.transport.CloseIdleConnections() }
+func (a *acmeClient) close() { a.transport.CloseIdleConnections() }
 
 // RoundTrip sends a request, and remembers when the authority allows the next one.
-func (a *authority) RoundTrip(req *http.Request) (*http.Response, error) {
+func (a *acmeClient) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := a.transport.RoundTrip(req)
 	a.away = err != nil || res.StatusCode >= http.StatusInternalServerError
 	if err != nil || res.StatusCode != http.StatusTooManyRequests && res.StatusCode != http.StatusServiceUnavailable {
@@ -75,7 +75,7 @@ func (a *authority) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // account returns the rack's account at the authority, and creates it if there is none.
-func (r *runner) account(ctx context.Context, a *authority, c *state.Certifier) (acme.Account, error) {
+func (r *runner) account(ctx context.Context, a *acmeClient, c *state.Certifier) (acme.Account, error) {
 	if c.Account != "" {
 		secrets, err := r.Secrets.Certifier(c)
 		if err != nil {
@@ -96,7 +96,7 @@ func (r *runner) account(ctx context.Context, a *authority, c *state.Certifier) 
 
 // register creates the account of a key, or finds it, and stores it before anything is ordered with it.
 func (r *runner) register(
-	ctx context.Context, a *authority, c *state.Certifier, key crypto.Signer,
+	ctx context.Context, a *acmeClient, c *state.Certifier, key crypto.Signer,
 ) (acme.Account, error) {
 	secrets, err := r.Secrets.Certifier(c)
 	if err != nil {
@@ -140,7 +140,7 @@ func (r *runner) tell(ctx context.Context, v *state.View) {
 	c, _ := v.Certifier() // without one, there is no address
 	limited, cancel := context.WithTimeout(ctx, 2*r.patience)
 	defer cancel()
-	a, err := r.authority(c)
+	a, err := r.newClient(c)
 	if err == nil {
 		defer a.close()
 		err = r.update(limited, a, c)
@@ -151,7 +151,7 @@ func (r *runner) tell(ctx context.Context, v *state.View) {
 	}
 }
 
-func (r *runner) update(ctx context.Context, a *authority, c *state.Certifier) error {
+func (r *runner) update(ctx context.Context, a *acmeClient, c *state.Certifier) error {
 	account, err := r.account(ctx, a, c)
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 // continues it: authorities limit how many certificates they sign for a name.
 type order struct {
 	acme.Order
-	*authority
+	*acmeClient
 	account acme.Account
 	key     crypto.Signer // of the certificate
 }
@@ -33,7 +33,7 @@ var errWrong = errors.New("the authority returned a wrong certificate")
 
 // order continues the order for a name, or orders a certificate if there is none.
 func (r *runner) order(
-	ctx context.Context, a *authority, account acme.Account, old *state.Certificate,
+	ctx context.Context, a *acmeClient, account acme.Account, old *state.Certificate,
 ) (*order, error) {
 	if old.Order != nil && old.Order.Account == account.Location {
 		o, err := r.continued(ctx, a, account, old)
@@ -41,7 +41,7 @@ func (r *runner) order(
 			return o, err
 		}
 	}
-	o := &order{authority: a, account: account}
+	o := &order{acmeClient: a, account: account}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("create a key: %w", err)
@@ -64,13 +64,13 @@ func (r *runner) order(
 
 // continued returns the order that the state has for a name, or nil if nothing can come of it any more.
 func (r *runner) continued(
-	ctx context.Context, a *authority, account acme.Account, old *state.Certificate,
+	ctx context.Context, a *acmeClient, account acme.Account, old *state.Certificate,
 ) (*order, error) {
 	text, err := r.Secrets.Order(old.ID, old.Order)
 	if err != nil {
 		return nil, err
 	}
-	o := &order{authority: a, account: account}
+	o := &order{acmeClient: a, account: account}
 	if o.key, err = decodeKey(text); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (r *runner) life(host string) time.Duration { return certificates.Life(r.St
 // place orders a certificate. Renewals name the old one, which frees them from limits. If the authority refuses what
 // is optional, it gets an order without that.
 func place(
-	ctx context.Context, a *authority, account acme.Account, old *state.Certificate, life time.Duration,
+	ctx context.Context, a *acmeClient, account acme.Account, old *state.Certificate, life time.Duration,
 ) (acme.Order, error) {
 	wish := acme.Order{Identifiers: []acme.Identifier{{Type: "dns", Value: old.ID}}}
 	if cert := leaf(old.Chain); cert != nil {

@@ -70,7 +70,7 @@ func TestLeaderIsLost(t *testing.T) {
 			t.Parallel()
 			r := newRack(t)
 			r.dns.Set(host, "127.0.0.1")
-			r.authority(acmetest.Config{Before: l.before})
+			r.startCA(acmetest.Config{Before: l.before})
 			r.deploy("shop", host)
 			var ctx context.Context
 			ctx, l.resign = context.WithCancel(t.Context())

@@ -135,8 +135,8 @@ func (r *rack) serveTLS() {
 	}
 }
 
-// authority starts an authority that asks the router, and tells the rack to use it.
-func (r *rack) authority(cfg acmetest.Config) *acmetest.Authority {
+// startCA starts an authority that asks the router, and tells the rack to use it.
+func (r *rack) startCA(cfg acmetest.Config) *acmetest.Authority {
 	r.t.Helper()
 	cfg.DNS, cfg.HTTPPort = r.dns, r.router.Listener.Addr().(*net.TCPAddr).Port
 	cfg.TLSPort = r.secure.Addr().(*net.TCPAddr).Port

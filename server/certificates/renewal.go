@@ -34,7 +34,7 @@ func (r *runner) askRenewal(ctx context.Context, v *state.View, host string) {
 	c, _ := v.Certifier() // without one, no certificate is renewed
 	old, _ := v.Certificate(host)
 	cert := leaf(old.Chain)
-	a, err := r.authority(c)
+	a, err := r.newClient(c)
 	if err != nil || cert == nil {
 		return
 	}

@@ -37,7 +37,7 @@ func (r *runner) request(ctx context.Context, v *state.View, host string) {
 		r.postpone(ctx, old, err)
 		return
 	}
-	a, err := r.authority(c)
+	a, err := r.newClient(c)
 	if err == nil {
 		defer a.close()
 		var cert state.Certificate
@@ -85,7 +85,7 @@ func (r *runner) soon(old *state.Certificate) time.Time {
 
 // obtain gets a certificate. The account is created before the first order, and again if the authority has lost it.
 func (r *runner) obtain(
-	ctx context.Context, a *authority, c *state.Certifier, old *state.Certificate, way api.ChallengeType, s solver,
+	ctx context.Context, a *acmeClient, c *state.Certifier, old *state.Certificate, way api.ChallengeType, s solver,
 ) (state.Certificate, error) {
 	account, err := r.account(ctx, a, c)
 	if err != nil {

@@ -53,7 +53,7 @@ func TestAuthorityAway(t *testing.T) {
 			r := newRack(t)
 			r.dns.Set(host, "127.0.0.1")
 			var away atomic.Bool
-			r.authority(acmetest.Config{Before: func(next http.Handler) http.Handler {
+			r.startCA(acmetest.Config{Before: func(next http.Handler) http.Handler {
 				return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 					if away.Load() {
 						fail(w)

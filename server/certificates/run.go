@@ -62,8 +62,8 @@ const (
 	defaultSpread = 3 * time.Minute
 	// defaultPause keeps the loop from looking at the state after each change of a busy rack.
 	defaultPause = time.Second
-	// lookAgain is the longest wait for a time, because the clock may be changed.
-	lookAgain = time.Minute
+	// waitMax is the longest wait for a time, because the clock may be changed.
+	waitMax = time.Minute
 	// putAgain is the wait before a result is recorded again after an error.
 	putAgain = time.Second
 )
@@ -135,7 +135,7 @@ func (r *runner) step(ctx context.Context) error {
 func (r *runner) wait(ctx context.Context, after uint64, until time.Time) error {
 	waiting, cancel := ctx, func() {}
 	if !until.IsZero() {
-		waiting, cancel = context.WithTimeout(ctx, min(until.Sub(r.Now()), lookAgain))
+		waiting, cancel = context.WithTimeout(ctx, min(until.Sub(r.Now()), waitMax))
 	}
 	defer cancel()
 	if _, err := r.Store.Next(waiting, after); err != nil && waiting.Err() == nil {

@@ -73,7 +73,7 @@ func TestRenewal(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
 	r.dns.Set(host, "127.0.0.1")
-	a := r.authority(acmetest.Config{})
+	a := r.startCA(acmetest.Config{})
 	r.deploy("shop", host)
 	r.lead()
 	first := r.obtained(host, 0)
@@ -114,7 +114,7 @@ func TestRenewal(t *testing.T) {
 func TestNoRecord(t *testing.T) {
 	t.Parallel()
 	r, count := newRack(t), &counter{}
-	r.authority(acmetest.Config{Before: count.before})
+	r.startCA(acmetest.Config{Before: count.before})
 	r.deploy("shop", host)
 	r.lead()
 	c := r.failed(host, host+" has no DNS record; let it lead to 192.0.2.10")
@@ -143,7 +143,7 @@ func TestRefusal(t *testing.T) {
 	for _, h := range []string{host, "www.blocked.test"} {
 		r.dns.Set(h, "127.0.0.1")
 	}
-	r.authority(acmetest.Config{Blocked: []string{"blocked.test"}})
+	r.startCA(acmetest.Config{Blocked: []string{"blocked.test"}})
 	r.deploy("blocked", "www.blocked.test")
 	r.deploy("shop", host)
 	r.lead()
@@ -169,7 +169,7 @@ func TestSilence(t *testing.T) {
 	r.patience = 2 * time.Second
 	r.dns.Set(host, "127.0.0.1")
 	asked := make(chan struct{}, 100)
-	r.authority(acmetest.Config{Before: func(http.Handler) http.Handler {
+	r.startCA(acmetest.Config{Before: func(http.Handler) http.Handler {
 		return http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
 			asked <- struct{}{}
 			<-req.Context().Done()
@@ -196,7 +196,7 @@ func TestNextLeader(t *testing.T) {
 	r, count := newRack(t), &counter{}
 	r.dns.Set(host, "127.0.0.1")
 	r.dns.Set("blog.test", "127.0.0.1")
-	r.authority(acmetest.Config{Before: count.before})
+	r.startCA(acmetest.Config{Before: count.before})
 	r.deploy("shop", host)
 	stop := r.lead()
 	r.obtained(host, 0)
@@ -225,7 +225,7 @@ func TestLostAccount(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
 	r.dns.Set(host, "127.0.0.1")
-	r.authority(acmetest.Config{})
+	r.startCA(acmetest.Config{})
 	c, _ := r.View().Certifier()
 	lost := *c
 	lost.Account = strings.TrimSuffix(c.Directory, "dir") + "my-account/lost"
@@ -254,7 +254,7 @@ func TestLimit(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
 	r.dns.Set(host, "127.0.0.1")
-	r.authority(acmetest.Config{Before: func(next http.Handler) http.Handler {
+	r.startCA(acmetest.Config{Before: func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 			if req.URL.Path != "/order-plz" {
 				next.ServeHTTP(w, req)
@@ -281,7 +281,7 @@ func TestForeignAnswer(t *testing.T) {
 	t.Parallel()
 	r, count := newRack(t), &counter{}
 	r.dns.Set(host, "127.0.0.1")
-	r.authority(acmetest.Config{Before: count.before})
+	r.startCA(acmetest.Config{Before: count.before})
 	r.deploy("shop", host)
 	r.foreign.Store(true)
 	r.lead()

@@ -35,7 +35,7 @@ func TestWildcard(t *testing.T) {
 	}
 	r.dns.Set("shop.test", "127.0.0.1")
 	r.dns.Zone("shop.test", "127.0.0.1", dir)
-	a := r.authority(acmetest.Config{})
+	a := r.startCA(acmetest.Config{})
 	r.deploy("shop", "*.shop.test")
 	r.deploy("front", "shop.test")
 	r.lead()
@@ -58,7 +58,7 @@ func TestLateRecord(t *testing.T) {
 	r.patience = 2 * time.Second
 	count := &loss{}
 	r.dns.Zone("shop.test", "127.0.0.1", dir)
-	r.authority(acmetest.Config{Before: count.before})
+	r.startCA(acmetest.Config{Before: count.before})
 	r.deploy("shop", "*.shop.test")
 	r.provider(acmetest.Program(t, slow))
 	r.lead()
@@ -84,7 +84,7 @@ func TestProgramFails(t *testing.T) {
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho no login >&2\nexit 3\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	r.authority(acmetest.Config{})
+	r.startCA(acmetest.Config{})
 	r.dns.Zone("shop.test", "127.0.0.1", t.TempDir())
 	r.deploy("shop", "*.shop.test")
 	r.provider(program)
@@ -97,7 +97,7 @@ func TestNewAddress(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
 	r.dns.Set(host, "127.0.0.1")
-	r.authority(acmetest.Config{})
+	r.startCA(acmetest.Config{})
 	r.deploy("shop", host)
 	r.lead()
 	old := r.obtained(host, 0)

@@ -211,7 +211,7 @@ func (l *call) feedLines(search logSearch) feed {
 					return err
 				}
 				quiet = time.Now()
-			case time.Since(quiet) > look:
+			case time.Since(quiet) > refreshEvery:
 				if err := out.alive(); err != nil {
 					return err
 				}

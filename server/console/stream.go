@@ -19,8 +19,8 @@ const (
 	// pauseMin is the least time between two versions of a page. A page that takes long to make is made less often, so
 	// that open pages cost at most a tenth of a processor each.
 	pauseMin, pauseFactor = 300 * time.Millisecond, 10
-	// look is how often a page is made again if no event says that something has changed: loads cause none.
-	look = 10 * time.Second
+	// refreshEvery is how often a page is made again if no event says that something has changed: loads cause none.
+	refreshEvery = 10 * time.Second
 	// writeMax is how long a browser may take to accept an event.
 	writeMax = 10 * time.Second
 )
@@ -139,7 +139,7 @@ func wait(ctx context.Context, wake <-chan struct{}, least time.Duration) bool {
 	}
 	select {
 	case <-wake:
-	case <-time.After(look):
+	case <-time.After(refreshEvery):
 	case <-ctx.Done():
 		return false
 	}

@@ -31,7 +31,7 @@ func (s *Server) RunFinisher(ctx context.Context) error {
 	f := &finisher{Server: s, busy: map[api.AppName]bool{}}
 	defer f.apps.Wait()
 	err := s.follow(ctx, s.cfg.Store.View(), func(v *state.View) (bool, error) {
-		f.look(ctx, v)
+		f.startPending(ctx, v)
 		return true, nil
 	})
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
@@ -40,8 +40,8 @@ func (s *Server) RunFinisher(ctx context.Context) error {
 	return err
 }
 
-// look starts a goroutine for each app that has something to finish.
-func (f *finisher) look(ctx context.Context, v *state.View) {
+// startPending starts a goroutine for each app that has something to finish.
+func (f *finisher) startPending(ctx context.Context, v *state.View) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for b := range v.BuildsOpen() {

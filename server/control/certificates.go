@@ -104,7 +104,7 @@ func (s *Server) RenewCertificate(ctx context.Context, r *pb.CertificateRequest)
 		return nil, pb.Error(err)
 	}
 	if _, ok := v.Certifier(); !ok {
-		return nil, pb.Error(errNoAuthority(api.CodeConflict))
+		return nil, pb.Error(errNoACMECA(api.CodeConflict))
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", state.RenewCertificate{ID: r.GetId()})
 	return done(err)

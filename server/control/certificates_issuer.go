@@ -26,7 +26,7 @@ var acmeDirectories = map[string]string{
 // certifierMax limits each text about an authority, in bytes.
 const certifierMax = 64 << 10
 
-func errNoAuthority(code api.Code) error {
+func errNoACMECA(code api.Code) error {
 	return api.Errorf(code, "the rack requests no certificates; set an authority with: slipway certs authority set")
 }
 
@@ -40,7 +40,7 @@ func (s *Server) GetCertificateAuthority(
 	}
 	r, ok := v.Certifier()
 	if !ok {
-		return nil, pb.Error(errNoAuthority(api.CodeNotFound))
+		return nil, pb.Error(errNoACMECA(api.CodeNotFound))
 	}
 	return document(r.CertificateAuthority, nil)
 }
@@ -59,7 +59,7 @@ func (s *Server) PutCertificateAuthority(
 	if directory, ok := acmeDirectories[a.Directory]; ok {
 		a.Directory = directory
 	}
-	if err := checkAuthority(&a); err != nil {
+	if err := checkACMECA(&a); err != nil {
 		return nil, pb.Error(err)
 	}
 	v, err := s.read(ctx)
@@ -103,8 +103,8 @@ func (s *Server) certifier(v *state.View, a api.CertificateAuthority, key string
 	return record, s.secrets.SealCertifier(&record, secrets)
 }
 
-// checkAuthority checks what the caller says about an authority.
-func checkAuthority(a *api.CertificateAuthority) error {
+// checkACMECA checks what the caller says about an authority.
+func checkACMECA(a *api.CertificateAuthority) error {
 	for _, text := range []string{a.Directory, a.Email, a.Roots, a.KeyID} {
 		if len(text) > certifierMax {
 			return api.Errorf(api.CodeExhausted,

@@ -149,14 +149,14 @@ func (s *Server) endDevelopSessions(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			s.lookAtDevelop(ctx, began)
+			s.checkDevelop(ctx, began)
 		}
 	}
 }
 
-// lookAtDevelop ends the sessions whose clients have been away for too long. A new leader gives every client time to
+// checkDevelop ends the sessions whose clients have been away for too long. A new leader gives every client time to
 // come back.
-func (s *Server) lookAtDevelop(ctx context.Context, leader time.Time) {
+func (s *Server) checkDevelop(ctx context.Context, leader time.Time) {
 	v, now := s.cfg.Store.View(), s.cfg.Now()
 	for a := range v.Apps() {
 		left, _, here := s.developers.of(a.Name)

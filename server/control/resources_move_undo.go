@@ -40,7 +40,7 @@ func (s *Server) endMoves(ctx context.Context) error {
 			quiet = v
 		}
 		for _, a := range held {
-			if err := s.lookAtMoves(ctx, v, a, began); err != nil && ctx.Err() == nil {
+			if err := s.checkMoves(ctx, v, a, began); err != nil && ctx.Err() == nil {
 				s.cfg.Log.Warn("app not continued yet after the move of a database", "app", a.Name, "err", err)
 			}
 		}
@@ -57,8 +57,8 @@ func heldApps(v *state.View) (held []*api.App) {
 	return held
 }
 
-// lookAtMoves lets one app continue, if it is time to. A new leader gives every client time to come back.
-func (s *Server) lookAtMoves(ctx context.Context, v *state.View, a *api.App, leader time.Time) error {
+// checkMoves lets one app continue, if it is time to. A new leader gives every client time to come back.
+func (s *Server) checkMoves(ctx context.Context, v *state.View, a *api.App, leader time.Time) error {
 	now, ok := v.Release(v.TargetRelease(a))
 	last, _, here := s.movers.of(a.Name)
 	if last.Before(leader) {

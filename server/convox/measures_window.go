@@ -25,11 +25,11 @@ type window struct {
 
 // newWindow reads the parameters of a request. Metrics are kept for a week, so the window begins then at the earliest.
 func newWindow(start, end string, period time.Duration, now time.Time) (window, error) {
-	to, err := parseMoment(end, now)
+	to, err := parseTime(end, now)
 	if err != nil {
 		return window{}, err
 	}
-	from, err := parseMoment(start, to.Add(-spanDefault))
+	from, err := parseTime(start, to.Add(-spanDefault))
 	if err != nil {
 		return window{}, err
 	}
@@ -54,7 +54,7 @@ func newWindow(start, end string, period time.Duration, now time.Time) (window, 
 	return w, nil
 }
 
-func parseMoment(text string, otherwise time.Time) (time.Time, error) {
+func parseTime(text string, otherwise time.Time) (time.Time, error) {
 	if at, err := time.Parse(sortable, text); err == nil {
 		return at, nil
 	}

@@ -23,7 +23,7 @@ const (
 	askEvery   = time.Second
 	askMax     = 15 * time.Second // then TCP gives the connection up
 	doubtAfter = 2 * time.Second
-	lookEvery  = 500 * time.Millisecond // for answers that are older than doubtAfter
+	probeEvery = 500 * time.Millisecond // for answers that are older than doubtAfter
 )
 
 // socket is the connection of a session. The other fields are guarded by Server.mu.
@@ -80,7 +80,7 @@ func silenceOf(info *unix.TCPInfo) time.Duration {
 
 // followAnswers keeps the times at which the machines have answered, until ctx ends.
 func (s *Server) followAnswers(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(probeEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -88,7 +88,7 @@ func (s *Server) followAnswers(ctx context.Context) {
 			return
 		case <-tick.C:
 			for _, c := range s.silent() {
-				s.look(c)
+				s.probe(c)
 			}
 		}
 	}
@@ -106,8 +106,8 @@ func (s *Server) silent() (out []*session) {
 	return out
 }
 
-// look asks the kernel about a session, and sends the machine a message if it does not answer.
-func (s *Server) look(c *session) {
+// probe asks the kernel about a session, and sends the machine a message if it does not answer.
+func (s *Server) probe(c *session) {
 	silence, open := c.socket.silence()
 	if !open {
 		silence = 0 // nobody can tell, and the session is about to end
@@ -137,7 +137,7 @@ func (s *Server) Doubts() <-chan struct{} { return s.doubts }
 // Unanswered returns since when the machines of the nodes with sessions have not answered; zero if they answer.
 func (s *Server) Unanswered() map[api.NodeID]time.Time {
 	for _, c := range s.silent() {
-		s.look(c) // followAnswers may be late on a busy machine
+		s.probe(c) // followAnswers may be late on a busy machine
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -72,7 +72,7 @@ func TestAMachineAnswersForItsAgent(t *testing.T) {
 	stream := &heardStream{heard: make(chan *pb.ServerMessage, 1)}
 	s, c := New(Config{Now: time.Now}), &session{socket: askMachine(ctx, time.Now()), stream: stream}
 	s.sessions["n1"] = c
-	time.Sleep(doubtAfter + lookEvery) // the kernel's clock cannot be virtual
+	time.Sleep(doubtAfter + probeEvery) // the kernel's clock cannot be virtual
 	if n := len(s.silent()); n != 1 {
 		t.Errorf("after a while, the leader looks at %d machines again", n)
 	}
@@ -89,7 +89,7 @@ func TestAMachineAnswersForItsAgent(t *testing.T) {
 			}
 			return
 		case <-time.After(100 * time.Millisecond): // polls
-			if s.look(c); time.Since(c.socket.answered) > 3*doubtAfter {
+			if s.probe(c); time.Since(c.socket.answered) > 3*doubtAfter {
 				t.Fatal("a machine that does not answer is sent no message")
 			}
 		}

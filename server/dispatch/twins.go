@@ -13,7 +13,7 @@ import (
 // with a copy of its data directory. Only the old session can tell. After a restart it has ended, or its machine does
 // not answer; with a twin its agent still sends heartbeats.
 const (
-	twinLook = 50 * time.Millisecond
+	twinPoll = 50 * time.Millisecond
 	twinWait = heartbeatEvery + 2*time.Second
 )
 
@@ -62,7 +62,7 @@ func (s *Server) stillRuns(ctx context.Context, node api.NodeID) (bool, error) {
 		select {
 		case <-ctx.Done():
 			return false, context.Cause(ctx)
-		case <-time.After(twinLook):
+		case <-time.After(twinPoll):
 		}
 	}
 	return false, nil

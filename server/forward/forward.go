@@ -28,8 +28,8 @@ const (
 	forwardedKey = "slipway-forwarded"
 	// LeaderWait is how long a call waits for a leader.
 	LeaderWait = 10 * time.Second
-	// leaderLook is how often a waiting call checks for a leader.
-	leaderLook = 20 * time.Millisecond
+	// leaderPoll is how often a waiting call checks for a leader.
+	leaderPoll = 20 * time.Millisecond
 )
 
 // Forwarder forwards the calls of users, and of machines that join, to the leader. It forwards their credentials too,
@@ -244,7 +244,7 @@ func (f *Forwarder) awaitAddr(ctx context.Context, deadline time.Time) (string, 
 func pause(ctx context.Context) {
 	select {
 	case <-ctx.Done():
-	case <-time.After(leaderLook):
+	case <-time.After(leaderPoll):
 	}
 }
 

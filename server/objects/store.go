@@ -35,7 +35,7 @@ type Store struct {
 
 	fetching map[string]chan struct{} // by digest; closed when the transfer ends
 
-	// ages is held to make an object young, and to delete one that is still old: a client that was told that an
+	// ages is held to reset the age of an object, and to delete one that is still old: a client that was told that an
 	// object exists does not send it again.
 	ages sync.Mutex
 }

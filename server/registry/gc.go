@@ -97,7 +97,7 @@ func (g *gcRun) removeManifests(ctx context.Context) (done bool, err error) {
 	defer g.names.Unlock()
 	for _, sweep := range g.repos {
 		for _, d := range sweep.manifests {
-			if g.young(ctx, manifestLink(sweep.name, d.Encoded())) {
+			if g.inGrace(ctx, manifestLink(sweep.name, d.Encoded())) {
 				return false, nil
 			}
 		}
@@ -152,7 +152,7 @@ func (g *gcRun) markRepo(ctx context.Context, name string, keep map[string]bool)
 
 	here := map[digest.Digest]bool{}
 	for _, d := range all {
-		if keep == nil || keep[d.String()] || g.pinned(d) || g.young(ctx, manifestLink(name, d.Encoded())) {
+		if keep == nil || keep[d.String()] || g.pinned(d) || g.inGrace(ctx, manifestLink(name, d.Encoded())) {
 			err := mark(ctx, manifests, d, here)
 			if isNotFound(err) {
 				g.config.Logger.Error("image lost its content", "repository", name, "digest", d.String())
@@ -174,7 +174,7 @@ func (g *gcRun) markRepo(ctx context.Context, name string, keep map[string]bool)
 	for _, d := range layers {
 		switch {
 		case here[d]:
-		case g.pinned(d) || g.young(ctx, layerLink(name, d.Encoded())):
+		case g.pinned(d) || g.inGrace(ctx, layerLink(name, d.Encoded())):
 			here[d] = true
 		default:
 			sweep.layers = append(sweep.layers, d)
@@ -247,7 +247,7 @@ func (g *gcRun) sweepContent(ctx context.Context) error {
 
 	var blobs []digest.Digest
 	err := g.store.Blobs().Enumerate(ctx, func(d digest.Digest) error {
-		if !g.marked[d] && !g.young(ctx, blobData(d.Encoded())) {
+		if !g.marked[d] && !g.inGrace(ctx, blobData(d.Encoded())) {
 			blobs = append(blobs, d)
 		}
 		return nil
@@ -289,8 +289,8 @@ func (g *gcRun) removeNames(ctx context.Context, vacuum storage.Vacuum, sweep re
 	return nil
 }
 
-// young reports whether a file of the store was touched within the grace period.
-func (g *gcRun) young(ctx context.Context, path string) bool {
+// inGrace reports whether a file of the store was touched within the grace period.
+func (g *gcRun) inGrace(ctx context.Context, path string) bool {
 	if g.config.Grace <= 0 {
 		return false
 	}

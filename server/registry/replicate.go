@@ -55,7 +55,7 @@ func (r *Registry) Replicate(ctx context.Context, repo, dgst string) error {
 	if err != nil {
 		return api.Errorf(api.CodeInvalid, "image digest %.80q: %w", dgst, err)
 	}
-	held, err := r.keepYoung(ctx, repo, d)
+	held, err := r.touchImage(ctx, repo, d)
 	if err == nil && !held {
 		err = r.replicate(ctx, repo, d, 0)
 	}
@@ -65,8 +65,8 @@ func (r *Registry) Replicate(ctx context.Context, repo, dgst string) error {
 	return nil
 }
 
-// keepYoung resets the age of an image that is here completely, because it may not be in the state yet.
-func (r *Registry) keepYoung(ctx context.Context, repo string, d digest.Digest) (held bool, err error) {
+// touchImage resets the age of an image that is here completely, because it may not be in the state yet.
+func (r *Registry) touchImage(ctx context.Context, repo string, d digest.Digest) (held bool, err error) {
 	if err := r.gate.Enter(ctx); err != nil {
 		return false, err
 	}

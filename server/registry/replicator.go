@@ -43,7 +43,7 @@ func (p Replicator[T]) Run(ctx context.Context, changed <-chan struct{}) error {
 	}
 	var (
 		missing []T
-		looked  time.Time
+		scanned time.Time
 		dirty   = true
 		busy    = map[T]bool{}
 		failed  = map[T]attempt{}
@@ -57,8 +57,8 @@ func (p Replicator[T]) Run(ctx context.Context, changed <-chan struct{}) error {
 	defer timer.Stop()
 	for {
 		now := time.Now()
-		if dirty && now.Sub(looked) >= passGap || now.Sub(looked) >= rescan {
-			missing, dirty, looked = p.Missing(), false, now
+		if dirty && now.Sub(scanned) >= passGap || now.Sub(scanned) >= rescan {
+			missing, dirty, scanned = p.Missing(), false, now
 			failed = only(failed, missing)
 		}
 		if p.Left != nil {
@@ -75,7 +75,7 @@ func (p Replicator[T]) Run(ctx context.Context, changed <-chan struct{}) error {
 				}
 			})
 		}
-		timer.Reset(time.Until(wakeUp(looked, dirty, wake)))
+		timer.Reset(time.Until(wakeUp(scanned, dirty, wake)))
 
 		select {
 		case <-ctx.Done():
@@ -128,10 +128,10 @@ func nextRetry(tries int, now time.Time) attempt {
 }
 
 // wakeUp returns when Run has to continue even if nothing happens.
-func wakeUp(looked time.Time, dirty bool, retry time.Time) time.Time {
-	at := looked.Add(rescan)
+func wakeUp(scanned time.Time, dirty bool, retry time.Time) time.Time {
+	at := scanned.Add(rescan)
 	if dirty {
-		at = looked.Add(passGap)
+		at = scanned.Add(passGap)
 	}
 	if !retry.IsZero() && retry.Before(at) {
 		return retry

@@ -26,7 +26,7 @@ type port struct {
 	// Set.mu guards these.
 	sockets []socket // none while the port is not open
 	problem string   // why it is not
-	tcp     []*nursery
+	tcp     []*eventLoop
 	udp     *sessions
 }
 
@@ -148,12 +148,12 @@ func open(host string, id portID) (socket, error) {
 // serveLocked begins to serve what arrives at some sockets. If it fails, it closes them.
 func (p *port) serveLocked(sockets []socket) error {
 	slots := make(chan struct{}, connectionsMax)
-	var all []*nursery
+	var all []*eventLoop
 	for _, s := range sockets {
 		if s.tcp == nil {
 			continue
 		}
-		n, err := newNursery(p, s.tcp, slots)
+		n, err := newEventLoop(p, s.tcp, slots)
 		if err != nil {
 			for _, n := range all {
 				_ = n.file.Close()

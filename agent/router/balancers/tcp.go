@@ -32,7 +32,7 @@ type conn struct {
 
 	mu sync.Mutex
 
-	young   *young       // nil if no nursery serves it
+	inLoop  *loopConn    // nil if no event loop serves it
 	process *net.TCPConn // nil until it is connected
 	ended   bool
 	idle    *time.Timer
@@ -172,13 +172,13 @@ func (c *conn) join(process *net.TCPConn) bool {
 	return true
 }
 
-// grow takes a connection over from its nursery. It returns false if it has ended meanwhile.
-func (c *conn) grow(y *young) bool {
+// takeOver takes a connection over from its event loop. It returns false if it has ended meanwhile.
+func (c *conn) takeOver(lc *loopConn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	client, failed := tcpConn(y.client.fd)
-	process, err := tcpConn(y.process.fd)
-	c.young = nil
+	client, failed := tcpConn(lc.client.fd)
+	process, err := tcpConn(lc.process.fd)
+	c.inLoop = nil
 	if err = errors.Join(failed, err); err != nil || c.ended {
 		c.ended = true
 		for _, one := range []*net.TCPConn{client, process} {
@@ -190,7 +190,7 @@ func (c *conn) grow(y *young) bool {
 	}
 	_ = process.SetKeepAlive(false) // as in dialer
 	c.client, c.process = client, process
-	c.idle = time.AfterFunc(min(y.now.IdleLimit(), lastingAfter)-time.Since(y.began), c.checkIdle)
+	c.idle = time.AfterFunc(min(lc.now.IdleLimit(), lastingAfter)-time.Since(lc.began), c.checkIdle)
 	return true
 }
 
@@ -353,8 +353,8 @@ func (c *conn) end() {
 		return
 	}
 	c.ended = true
-	if c.young != nil { // its nursery notices this, and closes both
-		_ = unix.Shutdown(c.young.process.fd, unix.SHUT_RDWR)
+	if c.inLoop != nil { // its event loop notices this, and closes both
+		_ = unix.Shutdown(c.inLoop.process.fd, unix.SHUT_RDWR)
 		return
 	}
 	_ = c.client.Close()

@@ -22,9 +22,9 @@ type Server struct {
 
 	mu sync.Mutex
 
-	conns   map[*conn]struct{}
-	leavers *leavers // nil until it is needed
-	over    bool     // the time for open requests
+	conns       map[*conn]struct{}
+	disconnects *disconnectWatcher // nil until it is needed
+	over        bool               // the time for open requests
 }
 
 // NewServer returns a server. net/http serves the first requests of each connection, and an idle one stays open for at
@@ -69,10 +69,10 @@ func (s *Server) Take(w http.ResponseWriter, r *http.Request, h http.HandlerFunc
 func (s *Server) begin() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.leavers == nil {
-		s.leavers, _ = newLeavers() // fails if there are too many open files; net/http goes on then
+	if s.disconnects == nil {
+		s.disconnects, _ = newDisconnectWatcher() // fails if there are too many open files; net/http goes on then
 	}
-	if s.leavers == nil || s.closing.Load() {
+	if s.disconnects == nil || s.closing.Load() {
 		return false
 	}
 	s.open.Add(1)
@@ -81,7 +81,7 @@ func (s *Server) begin() bool {
 
 // add adds a connection. The caller must call remove.
 func (s *Server) add(c *conn) (remove func()) {
-	unwatch := s.leavers.watch(c)
+	unwatch := s.disconnects.watch(c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.conns[c] = struct{}{}
@@ -107,8 +107,8 @@ func (s *Server) Open() int {
 func (s *Server) Shutdown(ctx context.Context) {
 	s.mu.Lock()
 	s.closing.Store(true)
-	if s.leavers != nil {
-		defer s.leavers.close()
+	if s.disconnects != nil {
+		defer s.disconnects.close()
 	}
 	for c := range s.conns {
 		if c.idle.Load() {

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// leavers notices clients that leave while their request is served. The kernel tells it only about the end of a
-// connection, so a request costs nothing.
-type leavers struct {
+// disconnectWatcher notices clients that leave while their request is served. The kernel tells it only about the end of
+// a connection, so a request costs nothing.
+type disconnectWatcher struct {
 	file  *os.File // an epoll set: the goroutine can wait for it
 	epoll int
 
@@ -21,13 +21,13 @@ type leavers struct {
 	conns map[uint64]*conn
 }
 
-func newLeavers() (*leavers, error) {
+func newDisconnectWatcher() (*disconnectWatcher, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, os.NewSyscallError("epoll_create1", err)
 	}
 	_ = unix.SetNonblock(epoll, true) // tells os.NewFile that it can wait for it
-	l := &leavers{file: os.NewFile(uintptr(epoll), "epoll"), epoll: epoll, conns: make(map[uint64]*conn)}
+	l := &disconnectWatcher{file: os.NewFile(uintptr(epoll), "epoll"), epoll: epoll, conns: make(map[uint64]*conn)}
 	raw, err := l.file.SyscallConn()
 	if err != nil {
 		_ = l.file.Close()
@@ -38,9 +38,9 @@ func newLeavers() (*leavers, error) {
 }
 
 // close ends the goroutine.
-func (l *leavers) close() { _ = l.file.Close() }
+func (l *disconnectWatcher) close() { _ = l.file.Close() }
 
-func (l *leavers) run(raw syscall.RawConn) {
+func (l *disconnectWatcher) run(raw syscall.RawConn) {
 	events := make([]unix.EpollEvent, 64)
 	for {
 		n := 0
@@ -71,7 +71,7 @@ func (c *conn) ends() {
 }
 
 // watch calls ends when the client of a connection closes its side. The caller must call stop.
-func (l *leavers) watch(c *conn) (stop func()) {
+func (l *disconnectWatcher) watch(c *conn) (stop func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last++

@@ -54,14 +54,14 @@ func (s CLI) listDomains(ctx context.Context) error {
 	}
 	return s.Print(domains, func() error {
 		head := []string{"HOST", "APP", "SERVICE", "SINCE", "NOTE"}
-		looked := slices.ContainsFunc(domains, func(d api.Domain) bool { return d.DNS != nil })
-		if looked {
+		resolved := slices.ContainsFunc(domains, func(d api.Domain) bool { return d.DNS != nil })
+		if resolved {
 			head = append(head, "LEADS TO", "CERTIFICATE")
 		}
 		var rows, records [][]string
 		for _, d := range domains {
 			row := []string{hostname.Show(d.Host), string(d.App), string(d.Service), s.Ago(d.Since), remark(d)}
-			if looked {
+			if resolved {
 				row = append(row, leadsTo(d.DNS), s.certificateOf(d))
 			}
 			rows = append(rows, row)

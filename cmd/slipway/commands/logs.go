@@ -90,9 +90,9 @@ const nearMax = 100
 // check completes the query, or says what is wrong with the flags.
 func (f *logFlags) check(now time.Time) error {
 	q := &f.query
-	since, err := shell.ParseMoment("since", f.since, now)
+	since, err := shell.ParseTime("since", f.since, now)
 	if err == nil && f.until != "" {
-		q.Until, err = shell.ParseMoment("until", f.until, now)
+		q.Until, err = shell.ParseTime("until", f.until, now)
 	}
 	if err != nil {
 		return err

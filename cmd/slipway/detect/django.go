@@ -18,7 +18,7 @@ var (
 )
 
 // settings returns the texts of the files that can have settings of Django, and their names.
-func (l *look) settings() (text string, names []string) {
+func (l *detector) settings() (text string, names []string) {
 	for _, pattern := range []string{"*/settings.py", "*/settings/*.py", "*/*/settings.py", "*/*/settings/*.py"} {
 		found, _ := fs.Glob(l.files, pattern) // the pattern is well formed
 		names = append(names, found...)
@@ -30,7 +30,7 @@ func (l *look) settings() (text string, names []string) {
 }
 
 // django returns the steps that prepare an app with Django for production.
-func (l *look) django(packages string) (steps string) {
+func (l *detector) django(packages string) (steps string) {
 	text, _ := l.settings()
 	manage := "python manage.py "
 	var secrets []string
@@ -68,7 +68,7 @@ func (l *look) django(packages string) (steps string) {
 }
 
 // wsgi returns the application of Django for gunicorn. The setting can be in any settings file.
-func (l *look) wsgi() string {
+func (l *detector) wsgi() string {
 	_, names := l.settings()
 	for _, name := range names {
 		if found := wsgi.FindStringSubmatch(l.read(name)); found != nil {

@@ -103,7 +103,7 @@ var (
 )
 
 // exposed returns the port for requests among those of the app's own Dockerfile; 0 if there is none.
-func (l *look) exposed(name string, ports []int) int {
+func (l *detector) exposed(name string, ports []int) int {
 	candidates := slices.DeleteFunc(slices.Clone(ports), func(p int) bool { return slices.Contains(otherPorts, p) })
 	switch {
 	case len(ports) == 0:
@@ -135,7 +135,7 @@ func listed(ports []int) string {
 }
 
 // keepDeclared gives web a volume for each VOLUME of the app's own Dockerfile that it has none for.
-func (l *look) keepDeclared() {
+func (l *detector) keepDeclared() {
 	web := &l.Services[0]
 	slices.Sort(l.declared) // a directory before those in it
 	for _, dir := range l.declared {

@@ -15,7 +15,7 @@ import (
 const goPort = 8080
 
 // golang proposes the image of a Go program, and returns its port.
-func (l *look) golang(program string) (port int, err error) {
+func (l *detector) golang(program string) (port int, err error) {
 	version := "1"
 	if found := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(l.read("go.mod")); found != nil {
 		version = found[1]
@@ -57,7 +57,7 @@ CMD ["%[4]s"]
 var localModule = regexp.MustCompile(`(?m)=>\s+\.\.?/`)
 
 // modules returns the steps that fetch the modules and copy the source.
-func (l *look) modules() string {
+func (l *detector) modules() string {
 	switch {
 	case l.has("vendor/modules.txt"):
 		l.decide("modules from vendor", "vendor/modules.txt")
@@ -72,7 +72,7 @@ func (l *look) modules() string {
 
 // goFilesToRead returns the steps for what the program reads when it runs: directories and files in the root whose
 // names it contains, such as templates. Databases in files need a directory where it may write.
-func (l *look) goFilesToRead() string {
+func (l *detector) goFilesToRead() string {
 	var names []string
 	entries, _ := fs.ReadDir(l.files, ".") // without it, there is nothing to read
 	for _, e := range entries {
@@ -103,7 +103,7 @@ func (l *look) goFilesToRead() string {
 }
 
 // program returns the directory of the program: the root, or the one below cmd.
-func (l *look) program(wanted string) (string, error) {
+func (l *detector) program(wanted string) (string, error) {
 	if wanted != "" {
 		if dir := path.Clean(wanted); fs.ValidPath(dir) && l.isMain(dir) {
 			return dir, nil
@@ -138,7 +138,7 @@ var (
 )
 
 // programName returns the name that go install gives a program. A Procfile expects it on the PATH, or in bin.
-func (l *look) programName(dir string) string {
+func (l *detector) programName(dir string) string {
 	if dir != "." {
 		return path.Base(dir)
 	}
@@ -151,12 +151,12 @@ func (l *look) programName(dir string) string {
 var packageMain = regexp.MustCompile(`(?m)^package main\b`)
 
 // goFiles returns the names of the Go files in a directory, without tests.
-func (l *look) goFiles(dir string) []string {
+func (l *detector) goFiles(dir string) []string {
 	names, _ := fs.Glob(l.files, path.Join(dir, "*.go")) // the pattern is well formed
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 }
 
-func (l *look) isMain(dir string) bool {
+func (l *detector) isMain(dir string) bool {
 	return slices.ContainsFunc(l.goFiles(dir), func(name string) bool { return packageMain.MatchString(l.read(name)) })
 }
 
@@ -167,7 +167,7 @@ var address = regexp.MustCompile(`"(localhost|127\.0\.0\.1|0\.0\.0\.0)?:(\d{2,5}
 var elsewhereListens = []string{"25", "465", "587", "1025", "3306", "5432", "5672", "6379", "9092", "11211", "27017"}
 
 // goPort looks for an address in the program.
-func (l *look) goPort(dir string) int {
+func (l *detector) goPort(dir string) int {
 	for _, name := range l.goFiles(dir) {
 		all := address.FindAllStringSubmatch(l.read(name), -1)
 		all = slices.DeleteFunc(all, func(found []string) bool { return slices.Contains(elsewhereListens, found[2]) })
@@ -193,7 +193,7 @@ func (l *look) goPort(dir string) int {
 	return goPort
 }
 
-func (l *look) goResources() {
+func (l *detector) goResources() {
 	for module, kind := range map[string]string{"github.com/lib/pq": "postgres", "github.com/jackc/pgx": "postgres",
 		"github.com/go-sql-driver/mysql": "mysql"} {
 		if strings.Contains(l.read("go.mod"), module) {

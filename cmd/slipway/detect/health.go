@@ -22,7 +22,7 @@ var skipped = []string{"node_modules", "vendor", "venv", "test", "tests", "dist"
 const sourcesMax = 1000 // files that are searched
 
 // sources calls visit with the files of an app that have one of the endings, until it returns false.
-func (l *look) sources(endings []string, visit func(name, text string) (more bool)) {
+func (l *detector) sources(endings []string, visit func(name, text string) (more bool)) {
 	count := 0
 	_ = fs.WalkDir(l.files, ".", func(name string, d fs.DirEntry, err error) error { // what cannot be read says nothing
 		switch {
@@ -43,7 +43,7 @@ func (l *look) sources(endings []string, visit func(name, text string) (more boo
 
 // answers chooses the health check of a server: the start page, if there is one, or else a page for this purpose. Many
 // servers have neither; then it is enough that they listen.
-func (l *look) answers(endings ...string) {
+func (l *detector) answers(endings ...string) {
 	start, health, from := false, "", ""
 	l.sources(endings, func(name, text string) bool {
 		if found := healthPage.FindStringSubmatch(text); found != nil && health == "" {

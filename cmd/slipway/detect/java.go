@@ -23,7 +23,7 @@ var (
 )
 
 // java proposes the image of an app with Spring Boot, and returns its port.
-func (l *look) java() (port int, err error) {
+func (l *detector) java() (port int, err error) {
 	text, from := l.read("pom.xml"), "pom.xml"
 	for _, name := range []string{"build.gradle", "build.gradle.kts"} {
 		if text == "" {
@@ -62,7 +62,7 @@ CMD ["java", "-XX:MaxRAMPercentage=75", "-jar", "/app.jar"]
 }
 
 // springHealth chooses the health check. A route for / in the source can be below that of its class.
-func (l *look) springHealth(build string) {
+func (l *detector) springHealth(build string) {
 	for _, dir := range []string{"static", "public", "templates"} {
 		if l.has("src/main/resources/" + dir + "/index.html") {
 			return
@@ -77,7 +77,7 @@ func (l *look) springHealth(build string) {
 }
 
 // jar returns the stage that builds the program, with the version of Gradle that the app has.
-func (l *look) jar(from, version string) string {
+func (l *detector) jar(from, version string) string {
 	image, command := "maven:3-eclipse-temurin-"+version, "mvn --batch-mode package -DskipTests"
 	dir, cache := "target", ".m2"
 	if from != "pom.xml" {
@@ -98,7 +98,7 @@ RUN --mount=type=cache,target=/root/%s %s && \
 }
 
 // springPort looks for a port in the settings.
-func (l *look) springPort() int {
+func (l *detector) springPort() int {
 	names, _ := fs.Glob(l.files, "src/main/resources/application.*") // the pattern is well formed
 	for _, name := range names {
 		if found := springPort.FindStringSubmatch(l.read(name)); found != nil {

@@ -35,7 +35,7 @@ func (p *packageJSON) uses(name string) bool {
 }
 
 // node proposes the image of an app for Node, and returns its port.
-func (l *look) node() (port int, err error) {
+func (l *detector) node() (port int, err error) {
 	var p packageJSON
 	if err := json.Unmarshal([]byte(l.read("package.json")), &p); err != nil {
 		return 0, api.Errorf(api.CodeInvalid, "package.json: %w", err)
@@ -94,7 +94,7 @@ CMD %s
 // nodeIgnore leaves out what the build makes. Without a build, or if a script reads it, it belongs to the source.
 // Settings of the build for production that are in the repository belong to the source too. A .env never does: it often
 // has secrets, also before anybody has listed it in .gitignore.
-func (l *look) nodeIgnore(p *packageJSON) {
+func (l *detector) nodeIgnore(p *packageJSON) {
 	l.ignore = append(l.ignore, "node_modules")
 	for _, dir := range []string{"dist", "build", ".next", ".nuxt", ".output"} {
 		read := strings.Contains(p.Scripts["build"], " "+dir+"/") || strings.Contains(p.Scripts["build"], " ./"+dir+"/")
@@ -110,7 +110,7 @@ func (l *look) nodeIgnore(p *packageJSON) {
 }
 
 // gitIgnores reports whether .gitignore lists a file in the root.
-func (l *look) gitIgnores(name string) (ignored bool) {
+func (l *detector) gitIgnores(name string) (ignored bool) {
 	for line := range strings.Lines(l.read(".gitignore")) {
 		pattern, not := strings.CutPrefix(strings.TrimSpace(line), "!")
 		if ok, err := path.Match(strings.TrimPrefix(pattern, "/"), name); err == nil && ok {
@@ -121,7 +121,7 @@ func (l *look) gitIgnores(name string) (ignored bool) {
 }
 
 // prisma adds what Prisma needs to the steps that install the packages: OpenSSL, and the client that it generates.
-func (l *look) prisma(p *packageJSON, install string) string {
+func (l *detector) prisma(p *packageJSON, install string) string {
 	if !p.uses("prisma") {
 		return install
 	}
@@ -135,7 +135,7 @@ var releases = map[string]string{"hydrogen": "18", "iron": "20", "jod": "22", "k
 
 var major = regexp.MustCompile(`\d+`)
 
-func (l *look) nodeVersion(p *packageJSON) string {
+func (l *detector) nodeVersion(p *packageJSON) string {
 	from, asked := "engines.node in package.json", p.Engines.Node
 	if asked == "" {
 		from, asked = l.first(".nvmrc", ".node-version")
@@ -152,7 +152,7 @@ func (l *look) nodeVersion(p *packageJSON) string {
 }
 
 // nodeServer returns the command that serves the app: the program itself and not npm, which does not pass on SIGTERM.
-func (l *look) nodeServer(p *packageJSON) (server []string, from string, err error) {
+func (l *detector) nodeServer(p *packageJSON) (server []string, from string, err error) {
 	switch {
 	case p.uses("nuxt"):
 		return []string{"node", ".output/server/index.mjs"}, "nuxt in package.json", nil
@@ -198,7 +198,7 @@ var listens = regexp.MustCompile(`(?:PORT\s*(?:\|\||\?\?)\s*["']?|\.listen\(\s*)
 // portOption matches the port that a command sets.
 var portOption = regexp.MustCompile(`\s(?:-p|--port)[ =]?(\d{2,5})\b`)
 
-func (l *look) nodePort(p *packageJSON) int {
+func (l *detector) nodePort(p *packageJSON) int {
 	if found := portOption.FindStringSubmatch(p.Scripts["start"]); found != nil {
 		l.decide("port "+found[1], "scripts.start in package.json")
 		port, _ := strconv.Atoi(found[1]) // digits only

@@ -11,7 +11,7 @@ import (
 )
 
 // procfile reads the process types of a Procfile.
-func (l *look) procfile() error {
+func (l *detector) procfile() error {
 	types := regexp.MustCompile(`(?m)^([A-Za-z][\w-]*):[ \t]*(.+)$`).FindAllStringSubmatch(l.read("Procfile"), -1)
 	for _, t := range types {
 		name, command := strings.ToLower(strings.ReplaceAll(t[1], "_", "-")), strings.TrimSpace(t[2])
@@ -30,7 +30,7 @@ var kinds = map[string]string{"postgres": "postgres", "postgis": "postgis", "mys
 	"redis": "redis", "valkey": "redis", "memcached": "memcached"}
 
 // compose takes the databases of a compose file.
-func (l *look) compose() error {
+func (l *detector) compose() error {
 	for _, name := range []string{"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"} {
 		var doc struct {
 			Services map[string]struct {

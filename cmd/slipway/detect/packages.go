@@ -17,7 +17,7 @@ var installers = map[string]string{
 }
 
 // installer returns the version of pnpm or Yarn that an app uses.
-func (l *look) installer(p *packageJSON, kind, lock string) string {
+func (l *detector) installer(p *packageJSON, kind, lock string) string {
 	if version, ok := strings.CutPrefix(p.PackageManager, kind+"@"); ok {
 		version, _, _ = strings.Cut(version, "+") // the digest of corepack
 		return version
@@ -30,7 +30,7 @@ func (l *look) installer(p *packageJSON, kind, lock string) string {
 
 // nodeInstall returns the steps that install the packages. If a package runs a script of the app when it is installed,
 // or is in a directory of the app, the whole source has to be there.
-func (l *look) nodeInstall(p *packageJSON) string {
+func (l *detector) nodeInstall(p *packageJSON) string {
 	kind, lock, run := "npm", "", "npm install"
 	switch {
 	case l.has("pnpm-lock.yaml"):
@@ -68,7 +68,7 @@ func (l *look) nodeInstall(p *packageJSON) string {
 }
 
 // needsSource reports whether packages can only be installed next to the source of the app.
-func (l *look) needsSource(p *packageJSON) bool {
+func (l *detector) needsSource(p *packageJSON) bool {
 	for _, script := range []string{"preinstall", "install", "postinstall", "prepare"} {
 		if p.Scripts[script] != "" {
 			return true

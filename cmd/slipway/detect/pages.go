@@ -13,7 +13,7 @@ var private = []string{"Dockerfile", ".dockerignore", "slipway.yml"}
 
 // pages returns the last stage of an image that only serves files. from is what comes before the directory in COPY, as
 // "--from=build /app/dist". Of an app that routes in the browser, index.html answers for every path.
-func (l *look) pages(from string, app bool) string {
+func (l *detector) pages(from string, app bool) string {
 	l.decide("port 8080", "the server that the Dockerfile starts")
 	missing := "=404"
 	if app {
@@ -32,7 +32,7 @@ COPY FROM_DIR /usr/share/nginx/html
 }
 
 // static proposes the image of pages that nothing builds, and returns its port.
-func (l *look) static() (port int, err error) {
+func (l *detector) static() (port int, err error) {
 	dir, from := ".", "index.html"
 	if l.has(from) {
 		l.ignore = append(l.ignore, private...)
@@ -65,7 +65,7 @@ var builders = []builder{
 var exported = regexp.MustCompile(`output:\s*["']export["']`)
 
 // built returns the framework that builds the pages of an app, or nil if the app has a server.
-func (l *look) built(p *packageJSON) *builder {
+func (l *detector) built(p *packageJSON) *builder {
 	for i, b := range builders {
 		if !p.uses(b.name) || p.uses("nuxt") {
 			continue
@@ -89,7 +89,7 @@ func (l *look) built(p *packageJSON) *builder {
 }
 
 // nodePages proposes the image of pages that a framework builds, and returns its port.
-func (l *look) nodePages(base string, b *builder) int {
+func (l *detector) nodePages(base string, b *builder) int {
 	l.decide("pages that "+b.name+" builds, served by nginx", b.name+" in package.json")
 	take := "/app/" + b.dir
 	build := "RUN npm run build\n"

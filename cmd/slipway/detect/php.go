@@ -15,7 +15,7 @@ const phpPort = 80
 const phpDefault = "8.4"
 
 // php proposes the image of an app in PHP, and returns its port.
-func (l *look) php() (port int, err error) {
+func (l *detector) php() (port int, err error) {
 	var composer struct{ Require map[string]string }
 	if text := l.read("composer.json"); text != "" {
 		if err := json.Unmarshal([]byte(text), &composer); err != nil {
@@ -58,7 +58,7 @@ RUN %s
 }
 
 // phpExtensions returns what the app needs besides PHP: packages of Debian, and extensions.
-func (l *look) phpExtensions(require map[string]string) (packages, extensions string) {
+func (l *detector) phpExtensions(require map[string]string) (packages, extensions string) {
 	packages, extensions = "git libzip-dev unzip", "zip"
 	env := l.read(".env.example")
 	switch {
@@ -73,7 +73,7 @@ func (l *look) phpExtensions(require map[string]string) (packages, extensions st
 }
 
 // phpPages returns a stage that builds pages with npm, and the step that takes them over.
-func (l *look) phpPages() (before, after string) {
+func (l *detector) phpPages() (before, after string) {
 	var p packageJSON
 	if json.Unmarshal([]byte(l.read("package.json")), &p) != nil || p.Scripts["build"] == "" {
 		return "", ""
@@ -84,7 +84,7 @@ func (l *look) phpPages() (before, after string) {
 }
 
 // laravel returns the last steps for an app with Laravel.
-func (l *look) laravel(require map[string]string) string {
+func (l *detector) laravel(require map[string]string) string {
 	l.decide("Laravel", "artisan")
 	if strings.Contains(l.read("bootstrap/app.php"), "health: '/up'") {
 		l.health = "/up"

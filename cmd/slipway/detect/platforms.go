@@ -30,7 +30,7 @@ type elsewhere struct {
 }
 
 // take adds the settings for another platform to the proposal. What the app itself says comes first.
-func (l *look) take(e *elsewhere) error {
+func (l *detector) take(e *elsewhere) error {
 	web := &l.Services[0]
 	if web.Port == 0 && e.port != 0 {
 		web.Port = e.port
@@ -80,7 +80,7 @@ func (l *look) take(e *elsewhere) error {
 }
 
 // process adds a service, or the command of web. A framework's own proposal for a service of this name gives way.
-func (l *look) process(name, command, from string) error {
+func (l *detector) process(name, command, from string) error {
 	at := slices.IndexFunc(l.Services, func(s Service) bool { return s.Name == name })
 	switch {
 	case name == "web" && command == "":
@@ -104,7 +104,7 @@ func (l *look) process(name, command, from string) error {
 
 // serve replaces the command of the image. It returns false if the last stage leaves that to its base, which is a web
 // server and has none of the programs of the app. An earlier stage can have a command for development.
-func (l *look) serve(command string) bool {
+func (l *detector) serve(command string) bool {
 	at := strings.LastIndex(strings.TrimSuffix(l.Dockerfile, "\n"), "\n") + 1
 	if !strings.HasPrefix(l.Dockerfile[at:], "CMD ") {
 		return false
@@ -114,7 +114,7 @@ func (l *look) serve(command string) bool {
 }
 
 // fly takes over the settings for Fly.io.
-func (l *look) fly() error {
+func (l *detector) fly() error {
 	type service struct {
 		InternalPort int                     `toml:"internal_port"`
 		Checks       []struct{ Path string } `toml:"checks"`
@@ -178,7 +178,7 @@ func mounts(from any) []mount {
 }
 
 // heroku takes over what an app.json says besides the Procfile.
-func (l *look) heroku() error {
+func (l *detector) heroku() error {
 	var f struct {
 		Env     map[string]any
 		Addons  []any
@@ -244,7 +244,7 @@ type renderService struct {
 }
 
 // render takes over the settings for Render.
-func (l *look) render() error {
+func (l *detector) render() error {
 	var f struct {
 		Services  []renderService
 		Databases []any

@@ -47,8 +47,8 @@ type Decision struct {
 	From string `json:"from"`
 }
 
-// look is one look at an app.
-type look struct {
+// detector examines the files of one app.
+type detector struct {
 	files fs.FS
 	Proposal
 
@@ -66,7 +66,7 @@ type look struct {
 // Look proposes files for the app in a directory. program is the program to run if a Go module has several; "" if it
 // has one.
 func Look(files fs.FS, program string) (*Proposal, error) {
-	l := &look{files: files, ignore: []string{".git", ".env", ".env.*", "*.log"}}
+	l := &detector{files: files, ignore: []string{".git", ".env", ".env.*", "*.log"}}
 	l.Environment = []string{"*"} // what users set reaches the app
 	web, err := l.image(program)
 	if err != nil {
@@ -97,7 +97,7 @@ func Look(files fs.FS, program string) (*Proposal, error) {
 
 // image decides how the image is made. Only files in the root decide, and special cases come before general ones: many
 // apps in Python have a package.json for their pages.
-func (l *look) image(program string) (Service, error) {
+func (l *detector) image(program string) (Service, error) {
 	web := Service{Name: "web"}
 	for _, name := range []string{"Dockerfile", "dockerfile"} {
 		if text := l.read(name); text != "" {
@@ -134,22 +134,22 @@ func (l *look) image(program string) (Service, error) {
 		"again for the rest")
 }
 
-func (l *look) decide(what, from string) { l.Decisions = append(l.Decisions, Decision{what, from}) }
+func (l *detector) decide(what, from string) { l.Decisions = append(l.Decisions, Decision{what, from}) }
 
-func (l *look) check(format string, args ...any) {
+func (l *detector) check(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(l.Checks, text) {
 		l.Checks = append(l.Checks, text)
 	}
 }
 
 // secret declares a variable that the user has to set before the first deployment.
-func (l *look) secret(name string) {
+func (l *detector) secret(name string) {
 	l.Environment = append(l.Environment, name)
 	l.check("set a value before you deploy: slipway env set %s=...", name)
 }
 
 // read returns a text, or "" if there is none.
-func (l *look) read(name string) string {
+func (l *detector) read(name string) string {
 	text, err := fs.ReadFile(l.files, name)
 	if err != nil {
 		return ""
@@ -157,13 +157,13 @@ func (l *look) read(name string) string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(text), "\ufeff"), "\r\n", "\n")
 }
 
-func (l *look) has(name string) bool {
+func (l *detector) has(name string) bool {
 	_, err := fs.Stat(l.files, name)
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // first returns the first of some files that has a line which is not a comment, and that line.
-func (l *look) first(names ...string) (name, line string) {
+func (l *detector) first(names ...string) (name, line string) {
 	for _, name := range names {
 		for line := range strings.Lines(l.read(name)) {
 			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
@@ -175,12 +175,12 @@ func (l *look) first(names ...string) (name, line string) {
 }
 
 // hasDatabase reports whether the app needs a database that the rack runs.
-func (l *look) hasDatabase() bool {
+func (l *detector) hasDatabase() bool {
 	return slices.ContainsFunc(l.Resources, func(r Resource) bool { return r.Name == "database" })
 }
 
 // need adds a database or cache, unless there is one of the same type.
-func (l *look) need(kind, from string) {
+func (l *detector) need(kind, from string) {
 	name := "database" // as most frameworks read DATABASE_URL, and REDIS_URL
 	if kind == "redis" || kind == "memcached" {
 		name = kind

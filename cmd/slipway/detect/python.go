@@ -22,7 +22,7 @@ var (
 )
 
 // python proposes the image of an app in Python, and returns its port.
-func (l *look) python() (port int, err error) {
+func (l *detector) python() (port int, err error) {
 	version := l.pythonVersion()
 	install, add := l.pythonInstall()
 	packages := l.pythonPackages()
@@ -61,12 +61,12 @@ CMD %s
 }
 
 // pythonPackages returns the text of the lists of packages.
-func (l *look) pythonPackages() string {
+func (l *detector) pythonPackages() string {
 	return strings.ToLower(l.read("requirements.txt") + l.read("pyproject.toml") + l.read("Pipfile"))
 }
 
 // pythonVersion returns the version that the app asks for. pyproject.toml may only exclude the usual one.
-func (l *look) pythonVersion() string {
+func (l *detector) pythonVersion() string {
 	if name, line := l.first(".python-version", "runtime.txt"); pythonVersion.MatchString(line) {
 		version := pythonVersion.FindString(line)
 		l.decide("Python "+version, name)
@@ -109,7 +109,7 @@ func libraries(packages string) string {
 }
 
 // pythonInstall returns the steps that install the packages, and the command that installs one more.
-func (l *look) pythonInstall() (steps, add string) {
+func (l *detector) pythonInstall() (steps, add string) {
 	add = "pip install --no-cache-dir"
 	switch {
 	case l.has("uv.lock"):
@@ -144,7 +144,7 @@ RUN pipenv install --deploy --system
 }
 
 // pythonServer returns the commands that serve the app: for production, and for development.
-func (l *look) pythonServer(packages string) (server, dev []string) {
+func (l *detector) pythonServer(packages string) (server, dev []string) {
 	at := fmt.Sprintf("0.0.0.0:%d", pythonPort)
 	if l.has("manage.py") {
 		l.decide("Django", "manage.py")
@@ -178,7 +178,7 @@ func (l *look) pythonServer(packages string) (server, dev []string) {
 var pythonMains = []string{"main", "app", "server", "wsgi"}
 
 // pythonMain returns the module that starts an app, and its file.
-func (l *look) pythonMain() (module, from string) {
+func (l *detector) pythonMain() (module, from string) {
 	for _, name := range pythonMains {
 		if l.has(name + ".py") {
 			return name, name + ".py"
@@ -198,7 +198,7 @@ var (
 
 // pythonObject returns the app that a server has to load, as module:name, and the file that has it. If a function makes
 // the app, () follows.
-func (l *look) pythonObject() (object, from string) {
+func (l *detector) pythonObject() (object, from string) {
 	best := 0 // depth of the file, as the app is seldom below other files that use it
 	find := func(rule *regexp.Regexp, after string) func(name, text string) bool {
 		return func(name, text string) (more bool) {

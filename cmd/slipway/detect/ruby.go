@@ -22,7 +22,7 @@ var (
 )
 
 // ruby proposes the image of an app in Ruby, and returns its port.
-func (l *look) ruby() (port int, err error) {
+func (l *detector) ruby() (port int, err error) {
 	gemfile := l.read("Gemfile")
 	gems, packages := l.gems(gemfile)
 	version := l.rubyVersion(gemfile)
@@ -58,7 +58,7 @@ CMD %s
 }
 
 // gems returns the gems that an app names, and the packages of Debian that they need.
-func (l *look) gems(gemfile string) (gems map[string]bool, packages string) {
+func (l *detector) gems(gemfile string) (gems map[string]bool, packages string) {
 	gems = map[string]bool{}
 	for _, found := range gem.FindAllStringSubmatch(gemfile, -1) {
 		gems[found[1]] = true
@@ -77,7 +77,7 @@ func (l *look) gems(gemfile string) (gems map[string]bool, packages string) {
 	return gems, packages
 }
 
-func (l *look) rubyVersion(gemfile string) string {
+func (l *detector) rubyVersion(gemfile string) string {
 	if name, line := l.first(".ruby-version"); minor.MatchString(line) {
 		l.decide("Ruby "+minor.FindString(line), name)
 		return minor.FindString(line)
@@ -91,7 +91,7 @@ func (l *look) rubyVersion(gemfile string) string {
 }
 
 // bundle returns the steps that install the gems. Those in directories of the app need the whole source.
-func (l *look) bundle(gemfile string) string {
+func (l *detector) bundle(gemfile string) string {
 	if regexp.MustCompile(`(?m)^\s*gemspec\b|\bpath:|:path\s*=>`).MatchString(gemfile) {
 		return "COPY . .\nRUN bundle install\n"
 	}
@@ -105,7 +105,7 @@ func (l *look) bundle(gemfile string) string {
 }
 
 // rack returns the command that serves an app without Rails.
-func (l *look) rack(gems map[string]bool) (server []string, build string) {
+func (l *detector) rack(gems map[string]bool) (server []string, build string) {
 	l.answers(".rb", ".ru")
 	build = "ENV RACK_ENV=production\n" // otherwise Sinatra refuses requests for unknown hosts
 	if gems["puma"] {
@@ -120,7 +120,7 @@ func (l *look) rack(gems map[string]bool) (server []string, build string) {
 }
 
 // rails returns the command that serves an app with Rails, and the steps that prepare it for production.
-func (l *look) rails(gems map[string]bool) (server []string, build string) {
+func (l *detector) rails(gems map[string]bool) (server []string, build string) {
 	l.decide("Rails", "config/application.rb")
 	build = "ENV RAILS_ENV=production BUNDLE_WITHOUT=development:test RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1\n"
 	if l.has("app/assets") {
@@ -144,7 +144,7 @@ func (l *look) rails(gems map[string]bool) (server []string, build string) {
 
 // sqlite keeps the data of SQLite, if they are in the directory that newer versions of Rails have for them. dir is
 // where the image has the app.
-func (l *look) sqlite(dir string) {
+func (l *detector) sqlite(dir string) {
 	if strings.Contains(l.read("config/database.yml"), "storage/") {
 		l.volumes = []string{"storage:" + path.Join(dir, "storage")}
 		l.decide("volume storage, for SQLite and uploads", "config/database.yml")
@@ -155,7 +155,7 @@ func (l *look) sqlite(dir string) {
 }
 
 // railsWorker adds the service that does what the app puts off.
-func (l *look) railsWorker(gems map[string]bool) {
+func (l *detector) railsWorker(gems map[string]bool) {
 	switch {
 	case gems["sidekiq"]:
 		l.work("bundle exec sidekiq", "gem sidekiq in Gemfile")
@@ -168,7 +168,7 @@ func (l *look) railsWorker(gems map[string]bool) {
 
 // railsImage proposes the rest for an app with Rails that has a Dockerfile, as newer versions write it. Its image
 // prepares the database by itself.
-func (l *look) railsImage(dockerfile string) {
+func (l *detector) railsImage(dockerfile string) {
 	l.decide("Rails", "config/application.rb")
 	gems, _ := l.gems(l.read("Gemfile"))
 	l.railsHealth()
@@ -180,7 +180,7 @@ func (l *look) railsImage(dockerfile string) {
 }
 
 // railsHealth chooses the health check: the page that newer versions have for it, or the start page.
-func (l *look) railsHealth() {
+func (l *detector) railsHealth() {
 	routes := l.read("config/routes.rb")
 	if strings.Contains(routes, "rails/health#show") {
 		l.health = "/up"
@@ -191,7 +191,7 @@ func (l *look) railsHealth() {
 }
 
 // railsSecret declares the secret that Rails needs in production.
-func (l *look) railsSecret() {
+func (l *detector) railsSecret() {
 	if l.has("config/credentials.yml.enc") {
 		l.secret("RAILS_MASTER_KEY")
 		return
@@ -200,7 +200,7 @@ func (l *look) railsSecret() {
 }
 
 // work adds a service that works in the background.
-func (l *look) work(command, from string) {
+func (l *detector) work(command, from string) {
 	l.workers = append(l.workers, Service{Name: "worker", Command: command})
 	l.decide("worker: "+command, from)
 }

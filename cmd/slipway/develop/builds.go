@@ -49,7 +49,7 @@ func (s *session) readFiles(ctx context.Context) (*plan, error) {
 		return nil, err
 	}
 	s.files.setRules(sources)
-	changes, err := s.files.lookAll()
+	changes, err := s.files.scanAll()
 	if err != nil {
 		return nil, err
 	}

@@ -208,7 +208,7 @@ func TestEditsInBurstsEndEqual(t *testing.T) {
 			for range 1 + r.IntN(40) {
 				edit(r, p.dir)
 			}
-			changes, err := p.files.lookAll()
+			changes, err := p.files.scanAll()
 			if err == nil {
 				_, err = p.follower.send(t.Context(), p.follower.image.wanted(changes))
 			}

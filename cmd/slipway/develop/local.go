@@ -59,8 +59,8 @@ func ownMade(parent []fs.DirEntry, name string) bool {
 	})
 }
 
-// look reads a directory and, with deep, everything below it. Without deep, it reads only new directories below it.
-func (t *localTree) look(dir string, deep bool) (changes []fileChange, err error) {
+// scan reads a directory and, with deep, everything below it. Without deep, it reads only new directories below it.
+func (t *localTree) scan(dir string, deep bool) (changes []fileChange, err error) {
 	was, known := t.dirs[dir]
 	if !known || deep {
 		if err := t.watch(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -108,7 +108,7 @@ func (t *localTree) look(dir string, deep bool) (changes []fileChange, err error
 		if _, known := t.dirs[name]; known && !deep {
 			continue
 		}
-		more, err := t.look(name, deep)
+		more, err := t.scan(name, deep)
 		if err != nil {
 			return nil, err
 		}

@@ -92,7 +92,7 @@ func TestWithoutWatches(t *testing.T) {
 		t.Errorf("%s: %v", f.slowly(), f.short)
 	}
 	write(t, dir, "new/c")
-	if changes, err := f.lookAll(); err != nil || !slices.Equal(paths(changes), []string{"new", "new/c"}) {
+	if changes, err := f.scanAll(); err != nil || !slices.Equal(paths(changes), []string{"new", "new/c"}) {
 		t.Errorf("changes %q, %v", paths(changes), err)
 	}
 }

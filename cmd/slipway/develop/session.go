@@ -133,10 +133,10 @@ func (s *session) follow(ctx context.Context, batches <-chan batch, processes <-
 		case b := <-batches:
 			changes, err = s.files.Look(b)
 		case <-compare.C:
-			changes, err = s.files.lookAll()
+			changes, err = s.files.scanAll()
 		}
 		s.handle(ctx, changes, err)
-		if next := s.nextLook(len(changes) > 0); next > 0 {
+		if next := s.nextScan(len(changes) > 0); next > 0 {
 			compare.Reset(next)
 		}
 		redraw.Reset(0)
@@ -179,8 +179,8 @@ func (s *session) tell(err error) {
 	s.screen.print("start", shell.OneLine(err.Error()))
 }
 
-// nextLook returns when to compare everything; 0 for not before the next event.
-func (s *session) nextLook(changed bool) time.Duration {
+// nextScan returns when to compare everything; 0 for not before the next event.
+func (s *session) nextScan(changed bool) time.Duration {
 	switch {
 	case s.flags.noSync:
 		return 0

@@ -52,7 +52,7 @@ func watchFiles(dir string, rules watchRules) (*localFiles, error) {
 		f.short = shortage(err)
 	}
 	f.watch, f.unwatch = f.add, f.remove
-	if _, err := f.lookAll(); err != nil {
+	if _, err := f.scanAll(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
@@ -94,7 +94,7 @@ func (f *localFiles) remove(dir string) error {
 // Look reads the directories of a batch again, and returns what changed in them.
 func (f *localFiles) Look(b batch) ([]fileChange, error) {
 	if b.All {
-		return f.lookAll()
+		return f.scanAll()
 	}
 	changes := f.forget(b.dirs)
 	for name := range b.renewed {
@@ -106,7 +106,7 @@ func (f *localFiles) Look(b batch) ([]fileChange, error) {
 		if _, known := f.dirs[dir]; !known {
 			continue // it has gone, or is found as a new one in its parent
 		}
-		more, err := f.look(dir, false)
+		more, err := f.scan(dir, false)
 		if err != nil {
 			return nil, err
 		}
@@ -115,11 +115,11 @@ func (f *localFiles) Look(b batch) ([]fileChange, error) {
 	return mergeChanges(changes), nil
 }
 
-// lookAll compares everything, and returns what changed.
-func (f *localFiles) lookAll() ([]fileChange, error) {
+// scanAll compares everything, and returns what changed.
+func (f *localFiles) scanAll() ([]fileChange, error) {
 	began := time.Now()
 	changes := f.forget(nil)
-	more, err := f.look(".", true)
+	more, err := f.scan(".", true)
 	f.took = time.Since(began)
 	return mergeChanges(append(changes, more...)), err
 }

@@ -35,7 +35,7 @@ func gather(ctx context.Context, o *checkOptions) *facts {
 	if unix.Uname(&uts) == nil {
 		f.kernel = unix.ByteSliceToString(uts.Release[:])
 	}
-	f.dir = lookAtDir(o.dir)
+	f.dir = inspectDir(o.dir)
 	f.ports = tryPorts(ctx, o)
 	f.peers = askPeers(ctx, o.peers)
 	f.link = linkTo("")
@@ -48,8 +48,8 @@ func gather(ctx context.Context, o *checkOptions) *facts {
 	if !o.role.hasNode() {
 		return f
 	}
-	f.cgroup = lookAtCgroups(cgroupRoot)
-	f.programs = lookAtPrograms(ctx)
+	f.cgroup = inspectCgroups(cgroupRoot)
+	f.programs = inspectPrograms(ctx)
 	f.daemon = daemonVersion(ctx, o.containerd)
 	if f.root {
 		f.probes = probe(ctx, f.dir.existing)
@@ -102,8 +102,8 @@ func swapOf(file string) (s swapFacts) {
 	return s
 }
 
-// lookAtCgroups finds the cgroup version and controllers, and whether a cgroup can be created.
-func lookAtCgroups(root string) (c cgroupFacts) {
+// inspectCgroups finds the cgroup version and controllers, and whether a cgroup can be created.
+func inspectCgroups(root string) (c cgroupFacts) {
 	if text, err := os.ReadFile(filepath.Join(root, "cgroup.controllers")); err == nil {
 		c.version = 2
 		c.controllers = strings.Fields(string(text))
@@ -148,8 +148,8 @@ func tryGroup(parent string) string {
 // versionRule matches the first version in the output of a program.
 var versionRule = regexp.MustCompile(`\d+\.\d+(\.\d+)?`)
 
-// lookAtPrograms finds the programs that a node runs, on the same PATH as an agent.
-func lookAtPrograms(ctx context.Context) (out []programFact) {
+// inspectPrograms finds the programs that a node runs, on the same PATH as an agent.
+func inspectPrograms(ctx context.Context) (out []programFact) {
 	for _, p := range []struct {
 		name string
 		args []string // that print its version, nil if it has no such option
@@ -160,7 +160,7 @@ func lookAtPrograms(ctx context.Context) (out []programFact) {
 		{"nft", []string{"--version"}},
 		{"ip", []string{"-V"}},
 	} {
-		out = append(out, lookAtProgram(ctx, p.name, p.args))
+		out = append(out, inspectProgram(ctx, p.name, p.args))
 	}
 	tini := programFact{name: "tini-static", path: daemon.InitProgram()}
 	logger := programFact{name: "sliplog"}
@@ -170,7 +170,7 @@ func lookAtPrograms(ctx context.Context) (out []programFact) {
 	return append(out, tini, logger)
 }
 
-func lookAtProgram(ctx context.Context, name string, args []string) programFact {
+func inspectProgram(ctx context.Context, name string, args []string) programFact {
 	p := programFact{name: name}
 	path, err := exec.LookPath(name)
 	if err != nil {

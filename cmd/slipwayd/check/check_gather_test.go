@@ -85,15 +85,15 @@ func TestReadsSystemFiles(t *testing.T) {
 	write("v1/memory/cgroup.procs", "")
 	write("v1/memory/memory.memsw.limit_in_bytes", "")
 	write("v1/systemd/cgroup.procs", "")
-	if c := lookAtCgroups(filepath.Join(dir, "v1")); c.version != 1 || !slices.Equal(c.controllers, []string{"cpu", "cpuacct", "memory"}) || !c.boundsSwap || c.writable != "" {
+	if c := inspectCgroups(filepath.Join(dir, "v1")); c.version != 1 || !slices.Equal(c.controllers, []string{"cpu", "cpuacct", "memory"}) || !c.boundsSwap || c.writable != "" {
 		t.Errorf("version 1: %+v", c)
 	}
 	write("v2/cgroup.controllers", "cpu memory pids\n")
 	write("v2/init.scope/memory.swap.max", "max")
-	if c := lookAtCgroups(filepath.Join(dir, "v2")); c.version != 2 || len(c.controllers) != 3 || !c.boundsSwap || c.writable != "" {
+	if c := inspectCgroups(filepath.Join(dir, "v2")); c.version != 2 || len(c.controllers) != 3 || !c.boundsSwap || c.writable != "" {
 		t.Errorf("version 2: %+v", c)
 	}
-	if c := lookAtCgroups(filepath.Join(dir, "none")); c.version != 0 {
+	if c := inspectCgroups(filepath.Join(dir, "none")); c.version != 0 {
 		t.Errorf("none: %+v", c)
 	}
 }

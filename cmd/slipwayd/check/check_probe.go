@@ -131,8 +131,8 @@ const (
 	syncSize  = 4096
 )
 
-// lookAtDir examines the file system of a data directory, or of its nearest existing parent.
-func lookAtDir(dir string) dirFacts {
+// inspectDir examines the file system of a data directory, or of its nearest existing parent.
+func inspectDir(dir string) dirFacts {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return dirFacts{path: dir, err: err.Error()}

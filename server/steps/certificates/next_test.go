@@ -36,8 +36,8 @@ func (r *rack) apply(cmd state.Command) {
 	}
 }
 
-// authority gives the rack an authority.
-func (r *rack) authority() {
+// setCA gives the rack an authority.
+func (r *rack) setCA() {
 	r.t.Helper()
 	a := api.CertificateAuthority{Directory: "https://acme.test/dir"}
 	r.apply(state.PutCertifier{Certifier: state.Certifier{CertificateAuthority: a}})
@@ -97,7 +97,7 @@ func TestNames(t *testing.T) {
 	r.deploy("shop", true, "www.shop.test", "Shop.test", "*.shop.test", "a.rack.example.com")
 	r.deploy("blog", false, "blog.test")
 	r.expect("no authority", 0, "request ")
-	r.authority()
+	r.setCA()
 	r.expect("an authority", 0, "request a.rack.example.com shop.test www.shop.test, cannot *.shop.test")
 	r.apply(Next(r.state.View(), start).Commands[0])
 	r.expect("the problem is recorded", 0, "request a.rack.example.com shop.test www.shop.test")
@@ -115,7 +115,7 @@ func TestLocalNames(t *testing.T) {
 		"rack.test": "a.rack.test shop.test", "example.com": "a.example.com shop.test",
 	} {
 		r := newRack(t, domain)
-		r.authority()
+		r.setCA()
 		r.deploy("shop", true, "shop.test", "a."+domain)
 		r.expect("domain "+domain, 0, "request "+want)
 	}
@@ -125,7 +125,7 @@ func TestLocalNames(t *testing.T) {
 // come first.
 func TestTimes(t *testing.T) {
 	r := newRack(t, "rack.test")
-	r.authority()
+	r.setCA()
 	r.deploy("shop", true, "a.test", "b.test")
 	r.certificate("a.test", true, "a.test")
 	r.expect("one has a certificate", 0, "request b.test, look on day 60")
@@ -145,7 +145,7 @@ func TestTimes(t *testing.T) {
 // may come back. It is not renewed.
 func TestLeftCertificates(t *testing.T) {
 	r := newRack(t, "rack.test")
-	r.authority()
+	r.setCA()
 	r.deploy("shop", true, "a.test", "b.test")
 	r.certificate("a.test", true, "a.test")
 	r.apply(state.FailCertificate{Host: "b.test", Problem: "refused"})
@@ -163,7 +163,7 @@ func TestLeftCertificates(t *testing.T) {
 // TestWildcards: a wildcard is requested if a DNS provider has its domain. The one with the longest domain is used.
 func TestWildcards(t *testing.T) {
 	r := newRack(t, "rack.test")
-	r.authority()
+	r.setCA()
 	r.deploy("shop", true, "*.shop.test", "*.blog.test")
 	provider := func(name string, domains ...string) {
 		r.apply(state.PutDNSProvider{Provider: state.DNSProvider{DNSProvider: api.DNSProvider{Name: name, Domains: domains}}})

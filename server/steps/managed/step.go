@@ -86,7 +86,7 @@ func Step(v *state.View, in Input) []Act {
 	}
 	s := &step{Input: in, cloud: c, wants: wanted(v)}
 	for i := range c.Resources {
-		s.look(&c.Resources[i])
+		s.advance(&c.Resources[i])
 	}
 	for _, w := range s.wants {
 		s.want(w)
@@ -203,8 +203,8 @@ func (s *step) list(r *state.ManagedResource) *List {
 	return s.Lists[k.Service]
 }
 
-// look moves a resource on by what AWS says about it.
-func (s *step) look(r *state.ManagedResource) {
+// advance moves a resource on by what AWS says about it.
+func (s *step) advance(r *state.ManagedResource) {
 	l := s.list(r)
 	if l == nil || !l.Began.After(r.Since) {
 		return

@@ -107,7 +107,7 @@ func Step(v *state.View, f *state.Fleet, in Input) Plan {
 			id)}
 	}
 	for i := range f.Machines {
-		s.look(&f.Machines[i].Machine)
+		s.advance(&f.Machines[i].Machine)
 	}
 	s.adopt()
 	if len(s.plan.Acts) > 0 {

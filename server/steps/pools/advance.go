@@ -8,8 +8,8 @@ import (
 	"slipway/raftstore/state"
 )
 
-// look moves a machine on by what has happened to it.
-func (s *step) look(m *pools.Machine) {
+// advance moves a machine on by what has happened to it.
+func (s *step) advance(m *pools.Machine) {
 	n, joined := s.v.Node(m.ID)
 	listed := s.List.Machines[m.ID]
 	switch m.Phase {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestParseMoment(t *testing.T) {
+func TestParseTime(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]string{
 		"10m": "2026-03-01T11:50:00Z", " 1h30m ": "2026-03-01T10:30:00Z", "90": "2026-03-01T11:58:30Z", "3d": "2026-02-26T12:00:00Z",
@@ -18,7 +18,7 @@ func TestParseMoment(t *testing.T) {
 		"yesterday": "2026-02-28T00:00:00Z", "Yesterday 14:30": "2026-02-28T14:30:00Z", "today": "2026-03-01T00:00:00Z",
 		"Feb 27 10:00": "2026-02-27T10:00:00Z", "24 dec": "2025-12-24T00:00:00Z", "0": "0001-01-01T00:00:00Z", "Feb 3, 2026": "2026-02-03T00:00:00Z",
 	} {
-		got, err := ParseMoment("since", text, now)
+		got, err := ParseTime("since", text, now)
 		if err != nil || got.Format(StampLayout) != want {
 			t.Errorf("%q is %s, %v; want %s", text, got.Format(StampLayout), err, want)
 		}
@@ -27,7 +27,7 @@ func TestParseMoment(t *testing.T) {
 		"-5m": "is in the future; use a time such as 10m", "2026-03-02": "is in the future: it is 2026-03-01T12:00:00Z now",
 		"soon": `"soon" is not a time`, "": "is not a time", "5 fortnights": "is not a time", "2026-02-31": "is not a time", "99999999w": "is not a time",
 	} {
-		if _, err := ParseMoment("since", text, now); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ParseTime("since", text, now); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}

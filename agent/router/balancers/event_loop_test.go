@@ -64,8 +64,8 @@ func tight(t *testing.T) {
 	}
 }
 
-// TestEveryByteArrives: connections of all sizes pass whole in both directions, also if the process reads late. All their
-// bytes are counted.
+// TestEveryByteArrives: connections of all sizes pass whole in both directions, also if the process reads late. All
+// their bytes are counted.
 func TestEveryByteArrives(t *testing.T) {
 	for _, small := range []bool{false, true} {
 		t.Run(fmt.Sprintf("small buffers %v", small), func(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// momentLayouts are the forms of a time. Those without a zone are in UTC, as everything that the command prints.
-var momentLayouts = []string{
+// timeLayouts are the forms of a time. Those without a zone are in UTC, as everything that the command prints.
+var timeLayouts = []string{
 	time.RFC3339Nano, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 -0700", "2006-01-02T15:04:05-0700",
 	"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02",
 	"2006/01/02 15:04:05", "2006/01/02 15:04", "2006/01/02", "2.1.2006 15:04", "2.1.2006", time.RFC1123, time.RFC1123Z,
@@ -31,9 +31,9 @@ var periods = map[string]time.Duration{
 	"day": 24 * time.Hour, "w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
 }
 
-// ParseMoment reads a time as people type it: how long ago ("10m", "3d", "2 hours ago"; a plain number is seconds), a
+// ParseTime reads a time as people type it: how long ago ("10m", "3d", "2 hours ago"; a plain number is seconds), a
 // date with or without a time, a time of the day, or "yesterday 14:00". "0" is the zero time.
-func ParseMoment(flag, text string, now time.Time) (time.Time, error) {
+func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	words := strings.Join(strings.Fields(strings.Trim(text, " '\"\r\n\t“”‘’")), " ")
 	if words == "0" || strings.EqualFold(words, "0s") {
 		return time.Time{}, nil
@@ -95,7 +95,7 @@ func parseDate(text string, now time.Time) (time.Time, bool) {
 		t, ok := parseLayouts(clock, clockLayouts)
 		return named.Add(t.Sub(t.Truncate(24 * time.Hour))), ok
 	}
-	if t, ok := parseLayouts(strings.ReplaceAll(text, ",", ""), momentLayouts); ok {
+	if t, ok := parseLayouts(strings.ReplaceAll(text, ",", ""), timeLayouts); ok {
 		return t, true
 	}
 	if t, ok := parseLayouts(text, clockLayouts); ok {
