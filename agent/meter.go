@@ -24,7 +24,7 @@ type meteredProcess struct {
 	Health api.HealthState
 }
 
-// meteredEngine is the part of the container engine that a Meter needs.
+// meteredEngine is the part of the container engine that a meter needs.
 type meteredEngine interface {
 	Stats(ctx context.Context, id api.ProcessID) (runtime.Stats, error)
 }
@@ -47,7 +47,7 @@ type measurement struct {
 	stats runtime.Stats
 }
 
-// newMeter returns a Meter for the processes that running returns.
+// newMeter returns a meter for the processes that running returns.
 func newMeter(e meteredEngine, running func() []meteredProcess) *meter {
 	return &meter{loads: make(chan api.Loads, 1), engine: e, running: running}
 }

@@ -22,7 +22,7 @@ func (s *Store) Linearizable(ctx context.Context) (*state.View, error) {
 	return s.View(), nil
 }
 
-// Call runs one call of a client (reads.Call). An error means that what it has read may be out of date, so its answer
+// Call runs one call of a client (runCall). An error means that what it has read may be out of date, so its answer
 // must not be used.
 func (s *Store) Call(ctx context.Context, run func(context.Context)) error {
 	return runCall(ctx, run, func(ctx context.Context, term uint64) error {

@@ -22,7 +22,7 @@ type heartbeats struct {
 // confirmedHeartbeat says when a confirmed heartbeat was sent, and in which term.
 type confirmedHeartbeat struct{ sent, term uint64 }
 
-// newHeartbeats returns a Heartbeats for a transport.
+// newHeartbeats returns the heartbeats of a transport.
 func newHeartbeats(t raft.Transport) *heartbeats {
 	return &heartbeats{Transport: t, lastConfirmed: map[raft.ServerID]confirmedHeartbeat{},
 		moved: make(chan struct{})}

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// peerLogsPath is where servers answer, and MetricsPath where they answer about metrics.
+	// peerLogsPath is where servers answer, and peerMetricsPath where they answer about metrics.
 	peerLogsPath, peerMetricsPath = "/lines", "/lines/metrics"
 	// peerQuestionMax limits a question, in bytes.
 	peerQuestionMax = 1 << 20

@@ -133,7 +133,7 @@ func decompress(ctx context.Context, archive io.Reader, limits unpackLimits) (io
 
 // countingReader counts bytes, and fails when ctx ends.
 type countingReader struct {
-	ctx context.Context //nolint:containedctx // lives as long as one Unpack
+	ctx context.Context //nolint:containedctx // lives as long as one call of unpack
 	r   io.Reader
 	n   int64
 }
@@ -177,7 +177,7 @@ func (r *boundedReader) Read(p []byte) (int, error) {
 // the metadata. Both are skipped: their names have a control character, which is refused otherwise.
 const folderIcon = "Icon\r"
 
-// unpacker is one run of Unpack.
+// unpacker is one run of unpack.
 type unpacker struct {
 	root   *os.Root
 	limits unpackLimits

@@ -53,7 +53,7 @@ const (
 	// targetDenied means that the target refuses until somebody repairs something, such as a password. The lines can be
 	// sent again later.
 	targetDenied
-	// targetBroken means that the connection ended. Target.Unsettled tells which lines may be lost, also of this batch.
+	// targetBroken means that the connection ended. target.Unsettled tells which lines may be lost, also of this batch.
 	targetBroken
 )
 
@@ -67,7 +67,7 @@ type outcome struct {
 	Wait time.Duration
 }
 
-// A Target receives lines. It is not safe for concurrent use.
+// A target receives lines. It is not safe for concurrent use.
 type target interface {
 	// Send sends a batch. When ctx ends, it returns soon.
 	Send(ctx context.Context, lines []logLine) outcome

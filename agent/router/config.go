@@ -59,7 +59,7 @@ type bounds struct {
 	headerRead time.Duration // from the first to the last byte of the headers
 	stall      time.Duration // without progress in a write to the client
 	clients    int           // open connections; more wait in the kernel's accept queue
-	first      int           // requests of a connection that net/http serves before package persistent does
+	first      int           // requests of a connection that net/http serves before package http1 does
 }
 
 // Default times.

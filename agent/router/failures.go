@@ -20,7 +20,7 @@ type failureLog struct {
 	recent map[api.ServiceKey]*summary
 }
 
-// newFailureLog returns a Log that writes to a logger.
+// newFailureLog returns a failureLog that writes to a logger.
 func newFailureLog(logger *slog.Logger) *failureLog {
 	return &failureLog{logger: logger, recent: map[api.ServiceKey]*summary{}}
 }

@@ -35,7 +35,7 @@ func newRig(t testing.TB, edit ...func(*Config)) *rig {
 		HTTPAddr:      "127.0.0.1:0",
 		ControlSocket: filepath.Join(t.TempDir(), "router.sock"),
 		ShutdownLimit: 5 * time.Second,
-		// Package persistent serves every request that it can.
+		// Package http1 serves every request that it can.
 		bounds: bounds{headerReadMax, clientStallMax, clientsMax, 0},
 	}
 	for _, f := range edit {

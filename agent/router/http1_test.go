@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestMixedRequests: clients send simple requests and others over the same connections, so that package persistent and
+// TestMixedRequests: clients send simple requests and others over the same connections, so that package http1 and
 // net/http give them to each other again and again. Each client gets the answers to its own requests, in order.
 func TestMixedRequests(t *testing.T) {
 	t.Parallel()
@@ -121,7 +121,7 @@ func TestPipelined(t *testing.T) {
 	for i := range 100 {
 		last, length := "", 4
 		if i%10 == 5 {
-			length = 5000 // more than package persistent reads
+			length = 5000 // more than package http1 reads
 		}
 		if i == 99 {
 			last = "Connection: close\r\n"

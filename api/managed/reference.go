@@ -27,7 +27,8 @@ var (
 	secretRule    = regexp.MustCompile(`^(arn:aws[a-z-]*:secretsmanager:([a-z0-9-]+):[0-9]{12}:secret:)?([A-Za-z0-9/_+=.@-]+)$`)
 )
 
-// The longest names of a parameter and of a secret. In the expressions, they would take long to compile.
+// The longest names of a parameter and of a secret. They are not in the expressions: regexp allows at most 1000
+// repetitions, and unrolls them at each start of a program.
 const (
 	parameterMax = 1011
 	secretMax    = 519

@@ -23,7 +23,7 @@ const (
 // groupRule matches the names of Auto Scaling groups, which have at most groupMax characters.
 var groupRule = regexp.MustCompile(`^[ -9;-~]+$`)
 
-const groupMax = 255 // in the expression, it would take long to compile
+const groupMax = 255 // not in the expression: regexp would unroll it at each start of a program
 
 // The limits of a Growth, and the values that `slipway pools set` begins with.
 const (

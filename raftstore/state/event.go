@@ -18,7 +18,7 @@ func (c *change) event(kind string, app api.AppName, object, message string) {
 	})
 }
 
-// keepEvent stores an event. retention.go says which others it displaces.
+// keepEvent stores an event. event_retention.go says which others it displaces.
 func (c *change) keepEvent(byUser bool, e api.Event) {
 	kind := c.eventsOf(byUser)
 	if c.format >= FormatApart {

@@ -18,7 +18,7 @@ const (
 	// eventsMax is the most events of each kind. Because of this limit, a rack of a million processes needs as little
 	// space as one of ten.
 	eventsMax = 10_000
-	// auditAge is how long events of users are kept, and HistoryAge how long the others are.
+	// auditAge is how long events of users are kept, and historyAge how long the others are.
 	auditAge, historyAge = 400 * 24 * time.Hour, 90 * 24 * time.Hour
 )
 

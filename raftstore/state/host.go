@@ -404,7 +404,7 @@ func (c *change) settleApp(app api.AppName) {
 	}
 }
 
-// assignHosts gives an owner to every name that releases ask for, when the rack reaches view.FormatHosts. It is the app
+// assignHosts gives an owner to every name that releases ask for, when the rack reaches FormatHosts. It is the app
 // whose route came first, because routers send the requests there.
 func (c *change) assignHosts() {
 	for _, r := range c.RouteTable().Routes {

@@ -31,7 +31,7 @@ func (v *CloudValues) Has(problem string) bool { return sameProblem(v.Problem, p
 
 // PutValues stores the values of an app, or removes them if Sealed is empty. Was is the version that they replace, 0
 // for none. Variables are those whose values somebody has changed at AWS, and Restart the services that have them. The
-// other fields are as in Values.
+// other fields are as in CloudValues.
 type PutValues struct {
 	App       api.AppName
 	Born      time.Time

@@ -90,7 +90,7 @@ func (o *copyWriter) len() int { return o.tally.count }
 // has reports whether a slot is taken.
 func (o *copyWriter) has(slot int) bool { return o.tally.has(slot) }
 
-// saveCopy stores a new copy that has a node. It does what SaveProcess does for a new process. SaveCopies must follow.
+// saveCopy stores a new copy that has a node. It does what saveProcess does for a new process. saveCopies must follow.
 func (c *change) saveCopy(o *copyWriter, p *api.Process) {
 	c.list(p, false)
 	c.reserve(p, 1)

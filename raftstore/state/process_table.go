@@ -151,7 +151,7 @@ func (c *change) saveProcess(p api.Process) {
 	c.count(&p, 1)
 }
 
-// replaceProcess is SaveProcess for a caller that has the stored process, old. Nobody may change p afterwards.
+// replaceProcess is saveProcess for a caller that has the stored process, old. Nobody may change p afterwards.
 func (c *change) replaceProcess(old, p *api.Process) {
 	c.changes.moved(old, p)
 	c.list(p, waits(old))

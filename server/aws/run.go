@@ -17,7 +17,7 @@ import (
 	steps "slipway/server/steps/managed"
 )
 
-// How often Run looks, and how long AWS may take to answer.
+// How often Run polls, and how long AWS may take to answer.
 const (
 	interval  = 2 * time.Second
 	listSoon  = 10 * time.Second // while something is created, changed or deleted
@@ -80,7 +80,7 @@ type listing struct {
 	began   time.Time   // zero if it is due
 }
 
-// Run looks at what AWS holds again and again, until ctx ends. Then it ends the calls in progress: the next leader
+// Run polls at what AWS holds again and again, until ctx ends. Then it ends the calls in progress: the next leader
 // finds out what has become of them. Without an account, it does nothing.
 func Run(ctx context.Context, cfg Config) error {
 	t := &term{Config: cfg, lists: map[managed.Service]*listing{}, busy: map[string]bool{}}

@@ -28,7 +28,7 @@ const (
 	outputMax = 500
 )
 
-// DNSConfig configures New.
+// DNSConfig configures NewDNS.
 type DNSConfig struct {
 	// Resolver is the address of the DNS server to ask; "" stands for those of the system.
 	Resolver string

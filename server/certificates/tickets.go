@@ -36,7 +36,7 @@ type TicketSecrets interface {
 	SealTicketKeys(r *state.TicketKeys, keys string) error
 }
 
-// TicketConfig configures Run.
+// TicketConfig configures RotateTickets.
 type TicketConfig struct {
 	Store   TicketStore
 	Secrets TicketSecrets

@@ -55,7 +55,7 @@ func nameInRack(v *state.View, a *api.App, name api.ResourceName) api.ResourceNa
 	return name
 }
 
-// serviceInRack returns the service of data in the rack, by the name of the resource or by NameInRack.
+// serviceInRack returns the service of data in the rack, by the name of the resource or by nameInRack.
 func serviceInRack(v *state.View, a *api.App, name api.ResourceName) api.ServiceName {
 	if service := api.ServiceName(name); len(v.VolumesOf(api.ServiceKey{App: a.Name, Service: service})) > 0 {
 		return service

@@ -20,7 +20,7 @@ type request struct {
 	ids    *api.IDs
 }
 
-// request returns the Request of a call. id is the request ID of the caller.
+// request returns the request of a call. id is the request ID of the caller.
 func (s *Server) request(ctx context.Context, id string) request {
 	r := request{id: id, actor: s.cfg.Callers.Actor(ctx)}
 	r.reason, _ = pb.Reason(ctx) // an invalid one was refused earlier

@@ -251,7 +251,7 @@ func exitFrame(code int) *pb.Frame {
 type sessionStream = grpc.BidiStreamingServer[pb.Frame, pb.Frame]
 
 // pump copies frames between a client and an agent until the agent ends the stream. ended reports whether the client
-// got a last frame, an exit or a failure. If the agent does not know the process, Pump returns an error of code
+// got a last frame, an exit or a failure. If the agent does not know the process, pump returns an error of code
 // not_found, and has sent nothing.
 func (s *Server) pump(client sessionStream, node api.NodeID, open *pb.Open) (ended bool, err error) {
 	ctx, cancel := context.WithCancel(client.Context())

@@ -18,10 +18,10 @@ func linesToClient(to frameSender) sendLines {
 	}
 }
 
-// sender turns a function into a FrameSender.
+// sender turns a function into a frameSender.
 type sender func(*pb.Frame) error
 
-// Send implements FrameSender.
+// Send implements frameSender.
 func (f sender) Send(m *pb.Frame) error { return f(m) }
 
 // chunkSize is the size of the chunks of a byte stream, in bytes.

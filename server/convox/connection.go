@@ -123,7 +123,7 @@ type envEdit struct {
 // NewConnTable returns an empty table.
 func NewConnTable() *ConnTable { return &ConnTable{open: map[net.Conn]*connState{}} }
 
-// Context adds an empty State to the context of a new connection. It is for http.Server.ConnContext.
+// Context adds an empty connState to the context of a new connection. It is for http.Server.ConnContext.
 func (t *ConnTable) Context(ctx context.Context, conn net.Conn) context.Context {
 	v := &connState{table: t}
 	t.mu.Lock()

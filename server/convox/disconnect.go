@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// disconnectEvery is how often Watch checks whether a client is still connected.
+// disconnectEvery is how often the server checks whether a client is still connected.
 const disconnectEvery = time.Second
 
 // hijackRecorder is a ResponseWriter that remembers the connection that a websocket takes over.

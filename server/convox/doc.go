@@ -9,7 +9,7 @@
 // api/client over a connection inside the server, with the secret of its caller. So authorisation, forwarding to the
 // leader, auditing and error messages are the same as over gRPC, and need no second implementation. caller_conn.go adds
 // the secret and refuses calls that the row does not list. This package adds what Convox has and the control API does
-// not: the format of answers (package shapes), websockets with the exit status in the stream (package sockets), and the
+// not: the format of answers (package shapes), websockets with the exit status in the stream (socket.go), and the
 // manifest inside an uploaded source (source.go).
 //
 // No request holds more than a few chunks in memory: sources, copies and logs are streamed, and forms are limited. The

@@ -94,7 +94,7 @@ type call struct {
 	log     *slog.Logger
 	args    map[string]any
 	conn    *connState
-	sawApp  bool      // see conns.State.Begin
+	sawApp  bool      // see connState.begin
 	socket  *socket   // the websocket, once it is open
 	input   io.Reader // what the client of the websocket sends
 	exits   bool      // the client gets an exit status

@@ -90,7 +90,7 @@ type socket struct {
 	wrote bool
 }
 
-// newSocket returns the Socket of a connection for a request.
+// newSocket returns the socket of a connection for a request.
 func newSocket(ctx context.Context, conn *websocket.Conn) *socket {
 	conn.SetReadLimit(inputMax)
 	return &socket{conn: conn, ctx: ctx}

@@ -12,7 +12,7 @@ import (
 	step "slipway/server/steps/pools"
 )
 
-// How often Run looks, and how long a provider may take.
+// How often Run polls, and how long a provider may take.
 const (
 	interval  = 2 * time.Second
 	listSoon  = 5 * time.Second // while machines come or go
@@ -133,7 +133,7 @@ type listing struct {
 	began   time.Time  // zero if it is due
 }
 
-// Run looks at all pools again and again, until ctx ends. Then it ends the calls in progress: the next leader finds
+// Run polls at all pools again and again, until ctx ends. Then it ends the calls in progress: the next leader finds
 // out what has become of them.
 func (r *Runner) Run(ctx context.Context) error {
 	t := &term{Runner: r, since: r.Now(), lists: map[api.PoolName]*listing{}, busy: map[api.NodeID]bool{}}

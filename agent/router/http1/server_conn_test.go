@@ -14,7 +14,7 @@ import (
 
 const request = "GET / HTTP/1.1\r\nHost: app.test\r\n\r\n"
 
-// dial connects to a server, and lets package persistent take the connection over.
+// dial connects to a server, and lets a Server take the connection over.
 func dial(t *testing.T, addr string) (*net.TCPConn, *bufio.Reader) {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)

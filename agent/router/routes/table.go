@@ -54,7 +54,7 @@ type Compiler struct {
 	Web       *web.Set
 	Canaries  Canaries
 	Traffic   Traffic
-	Woken     chan struct{} // see pause.Call
+	Woken     chan struct{} // see HeldCall
 }
 
 // Compile returns the compiled table for spec. It reuses the known targets of earlier tables. Invalid parts are left

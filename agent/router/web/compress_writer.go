@@ -40,7 +40,7 @@ type Compressor struct {
 	coding string
 }
 
-// newCompressor returns a writer with a coding from Decide.
+// newCompressor returns a writer with a coding from decideCompression.
 func newCompressor(w io.Writer, coding string) *Compressor {
 	e, _ := pools[coding].Get().(encoder)
 	e.Reset(w)

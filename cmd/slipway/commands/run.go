@@ -117,7 +117,7 @@ func (s CLI) runDetached(ctx context.Context, rack *client.Client, app api.AppNa
 // The polling interval and the timeouts for one-offs.
 const (
 	nodeEvery   = 200 * time.Millisecond
-	reasonDelay = 2 * time.Second // before AwaitNode prints the reason
+	reasonDelay = 2 * time.Second // before awaitNode prints the reason
 	stopTimeout = 5 * time.Second // to stop a process after an interrupt
 	reportMax   = 3 * time.Second // until the node reports why a process ended
 )

@@ -135,7 +135,7 @@ func (i *image) wanted(changes []fileChange) (files []file) {
 	return order(files)
 }
 
-// order sorts files as diff.Order does.
+// order sorts files as orderChanges does.
 func order(files []file) []file {
 	local, entries := map[string]string{}, []tree.Entry(nil)
 	for _, f := range files {

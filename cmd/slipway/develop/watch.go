@@ -36,7 +36,7 @@ type localFiles struct {
 	*localTree
 
 	watcher *fsnotify.Watcher // nil if the system has none left
-	// short says why there are not enough watches; nil if there are. Then Batches compares from time to time.
+	// short says why there are not enough watches; nil if there are. Then batches compares from time to time.
 	short error
 	took  time.Duration // by the last comparison of everything
 }
@@ -61,7 +61,7 @@ func watchFiles(dir string, rules watchRules) (*localFiles, error) {
 // Dir is the directory.
 func (f *localFiles) Dir() string { return f.dir }
 
-// setRules replaces the rules. The next LookAll finds what they change.
+// setRules replaces the rules. The next scanAll finds what they change.
 func (f *localFiles) setRules(r watchRules) { f.rules = r }
 
 // Close removes all watches.
