@@ -83,7 +83,7 @@ func (l *loader) checkBalancer(m *Manifest, b Balancer) {
 
 // balance gives the services their balancers, and refuses ports that two of them need.
 func (l *loader) balance(m *Manifest) {
-	if l.options.Inward {
+	if l.lacks.balancers {
 		for _, b := range m.Balancers {
 			l.MarkNotActing(b.node)
 		}

@@ -17,7 +17,7 @@ const secretsDir = "/run/secrets"
 // files reads the files that a service gets: configs and secrets. The environment must be resolved before.
 func (l *loader) files(s *Service, n *tree.Node, m *Manifest) {
 	configs, secrets := n.Get("configMounts"), n.Get("secrets")
-	if l.options.Plain {
+	if l.lacks.files {
 		l.MarkNotActing(configs, secrets)
 		return
 	}
@@ -113,7 +113,7 @@ func (m *Manifest) mountedConfigs() map[string]string {
 
 // checkConfigs warns about configs that no service mounts.
 func (l *loader) checkConfigs(m *Manifest, configs *tree.Node) {
-	if l.options.Plain {
+	if l.lacks.files {
 		return
 	}
 	mounted := m.mountedConfigs()

@@ -63,7 +63,7 @@ func TestFilesAreSecret(t *testing.T) {
 // the attributes that have no effect.
 func TestFilesWaitForTheUpgrade(t *testing.T) {
 	t.Parallel()
-	m, err := manifest.Load(withFiles, manifest.Options{Plain: true})
+	m, err := manifest.Load(withFiles, manifest.Options{Format: 4})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,11 +19,11 @@ func (l *loader) http(s *Service, n *tree.Node) {
 	switch {
 	case n == nil:
 		return
-	case l.options.Inward && n.Get("auth") != nil: // or the service would be open to everybody
+	case l.lacks.balancers && n.Get("auth") != nil: // or the service would be open to everybody
 		l.Problem(n.Get("auth"), "service %s: passwords need a newer format of the rack",
 			spec.Name).Hint("finish its upgrade: slipway rack upgrade")
 		return
-	case l.options.Inward:
+	case l.lacks.balancers:
 		l.MarkNotActing(n)
 		return
 	case !spec.Routed():

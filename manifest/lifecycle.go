@@ -9,7 +9,7 @@ import (
 // lifecycle reads the init container and the commands that run beside the main one in each copy.
 func (l *loader) lifecycle(s *Service, n *tree.Node, m *Manifest) {
 	cycle, init := n.Get("lifecycle"), n.Get("initContainer")
-	if l.options.Plain {
+	if l.lacks.files {
 		l.MarkNotActing(cycle, init)
 		return
 	}

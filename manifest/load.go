@@ -29,19 +29,25 @@ type Options struct {
 	Outside func(api.ResourceName) bool
 	// AWS means that the rack has an account at AWS, which holds the resources of some types.
 	AWS bool
-	// Steady disables autoscaling and keeps counts at their minimum, for a rack whose format does not support scaling
-	// by load yet.
+	// Format is the format of the rack; 0 means the newest. Keys that need a newer format do not act.
+	Format uint32
+
+	// Steady disables autoscaling and keeps counts at their minimum.
+	//
+	// Deprecated: Set Format. Formats below 4 do this.
 	Steady bool
-	// Awake keeps the last copy of services running and leaves out targets that are queries, for a rack whose format does
-	// not support them yet.
+	// Awake keeps the last copy of services running and leaves out targets that are queries.
+	//
+	// Deprecated: Set Format. Formats below 7 do this.
 	Awake bool
-	// Plain leaves out files and commands beside the main one, for a rack whose format does not support them yet.
+	// Plain leaves out files and commands beside the main one.
+	//
+	// Deprecated: Set Format. Formats below 5 do this.
 	Plain bool
-	// Inward leaves out balancers and the choice of certificates, for a rack whose format does not support them yet.
+	// Inward leaves out balancers and the choice of certificates.
+	//
+	// Deprecated: Set Format. Formats below 6 do this.
 	Inward bool
-	// Unwatched leaves out deployment.overlap, deployment.watch and the check of ports, for a rack whose format does not
-	// support them yet.
-	Unwatched bool
 }
 
 // FileNames returns the names of manifest files, in the order of precedence.
@@ -50,7 +56,7 @@ func FileNames() []string { return []string{"slipway.yml", "convox.yml"} }
 // Load parses a manifest. The error is a *Problems that lists everything that is wrong. The same text and options
 // always give the same result.
 func Load(text string, o Options) (*Manifest, error) {
-	l := &loader{Report: &tree.Report{}, options: o, env: o.Env}
+	l := &loader{Report: &tree.Report{}, options: o, lacks: o.unsupported(), env: o.Env}
 	l.checkEnvironment()
 	root, vars := tree.Parse(text, o.Env, l.Report)
 
@@ -58,11 +64,11 @@ func Load(text string, o Options) (*Manifest, error) {
 	m := &Manifest{Dialect: Dialect(dialect), Evidence: Evidence(evidence)}
 
 	l.services = &service.Loader{
-		Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged, Steady: o.Steady, Awake: o.Awake,
-		Inward: o.Inward, Unwatched: o.Unwatched,
+		Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged, NoAutoscaling: l.lacks.autoscaling,
+		NoSleep: l.lacks.sleep, NoBalancers: l.lacks.balancers, NoWatch: l.lacks.watch,
 	}
 	l.mounts = &mounts.Loader{
-		Report: l.Report, Plain: o.Plain, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged,
+		Report: l.Report, NoFiles: l.lacks.files, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged,
 	}
 	l.read(m, root)
 	l.validate(m)
@@ -117,6 +123,7 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 type loader struct {
 	*tree.Report
 	options   Options
+	lacks     unsupported
 	env       map[string]string
 	services  *service.Loader
 	mounts    *mounts.Loader

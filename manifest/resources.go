@@ -97,7 +97,7 @@ func (l *loader) resource(f tree.Field, m *Manifest) Resource {
 	r.URL = l.env[envPrefix(f.Name)+"_URL"]
 	l.manage(&r)
 	l.addResourceService(&r)
-	if r.Type == "syslog" && !l.options.Inward {
+	if r.Type == "syslog" && !l.lacks.balancers {
 		target, err := syslog.Target(r.URL, r.Options)
 		if err != nil {
 			l.Warn(n, "resource %s sends no lines: %s", tree.Short(f.Name), err.Error())

@@ -129,15 +129,12 @@ const timersFormat = 3
 // options adds the options with which this rack reads manifests.
 func (s *Server) options(o manifest.Options) manifest.Options {
 	o.AllowPrivileged, o.CheckHostPaths = s.cfg.AllowPrivileged, true
-	if s.cfg.Store.View().Format() < resourcesFormat {
+	v := s.cfg.Store.View()
+	o.Format = v.Format()
+	if o.Format < resourcesFormat {
 		o.Outside = outsideRack(nil)
 	}
-	o.Steady = s.cfg.Store.View().Format() < loadFormat
-	o.Plain = s.cfg.Store.View().Format() < filesFormat
-	o.Awake = s.cfg.Store.View().Format() < sleepFormat
-	o.Inward = s.cfg.Store.View().Format() < state.FormatBalancers
-	o.Unwatched = s.cfg.Store.View().Format() < state.FormatVolumes
-	_, o.AWS = s.cfg.Store.View().Cloud()
+	_, o.AWS = v.Cloud()
 	return o
 }
 
@@ -198,17 +195,6 @@ func pinResourceImages(
 
 // resourcesFormat is the first format that supports resources. Older servers cannot read their services.
 const resourcesFormat = 3
-
-// loadFormat is the first format in which the scale of a service can follow its load.
-const loadFormat = 4
-
-// sleepFormat is the first format in which a service may have no copy until somebody needs it, has targets that are
-// queries, and has metrics of its own.
-const sleepFormat = 7
-
-// filesFormat is the first format in which processes get files, and run commands beside the main one. Older nodes
-// would ignore these.
-const filesFormat = 5
 
 // passwordOf returns the password that the data of a service has, or "" if there is none. A resource that was written
 // with _ and is now written with - has the same data.

@@ -32,7 +32,8 @@ var volumeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 // Loader reads mounts.
 type Loader struct {
 	*tree.Report
-	Plain, CheckHostPaths, AllowPrivileged bool // options of manifest.Load
+	CheckHostPaths, AllowPrivileged bool // options of manifest.Load
+	NoFiles                         bool // the format of the rack supports no files and directories yet
 
 	Resources []string // names of resources, which cannot be those of volumes
 }
@@ -58,7 +59,7 @@ func (l *Loader) Volumes(spec *api.ServiceSpec, n *tree.Node) {
 
 // perCopy gives each copy its own volumes.
 func (l *Loader) perCopy(spec *api.ServiceSpec, n *tree.Node) {
-	if l.Plain {
+	if l.NoFiles {
 		l.MarkNotActing(n)
 		return
 	}
@@ -73,15 +74,15 @@ func (l *Loader) perCopy(spec *api.ServiceSpec, n *tree.Node) {
 // emptyDir reads a directory that is deleted with the process. A directory in memory is a volume, for compatibility,
 // unless the init container shares it.
 func (l *Loader) emptyDir(spec *api.ServiceSpec, n *tree.Node, shared map[string]bool) {
-	m, plain := directory(n), l.Plain
+	m, old := directory(n), l.NoFiles
 	if !l.checkMount(spec, n.Get("mountPath").Or(n), m.Path) {
 		return
 	}
 	switch {
-	case m.Memory && (plain || !shared[m.ID]), plain && spec.Security.ReadOnlyRootFS: // or nothing would be writable
+	case m.Memory && (old || !shared[m.ID]), old && spec.Security.ReadOnlyRootFS: // or nothing would be writable
 		l.addVolume(spec, n, api.Volume{Path: m.Path, Memory: true, Size: cmp.Or(m.Size, memoryDefault)})
 		return
-	case plain:
+	case old:
 		l.MarkNotActing(n)
 		return
 	case m.Memory:

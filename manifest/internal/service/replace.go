@@ -14,7 +14,7 @@ func (l *Loader) replacement(spec *api.ServiceSpec, n *tree.Node) {
 		l.Problem(overlap, "service %s asks for an overlap, but a singleton or stateful copy never runs beside the old one",
 			spec.Name).Hint("remove one of the two")
 	}
-	if l.Unwatched {
+	if l.NoWatch {
 		l.MarkNotActing(overlap, watch)
 		return
 	}

@@ -69,7 +69,7 @@ func (l *Loader) targets(spec *api.ServiceSpec, s *tree.Node) *api.ScaleTargets 
 		}
 		t.Latency = latency.Number(0)
 	}
-	if t == (api.ScaleTargets{}) || spec.Agent || l.Steady || spec.Scale.Max <= spec.Scale.Min {
+	if t == (api.ScaleTargets{}) || spec.Agent || l.NoAutoscaling || spec.Scale.Max <= spec.Scale.Min {
 		return nil
 	}
 	return &t

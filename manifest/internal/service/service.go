@@ -17,8 +17,10 @@ import (
 type Loader struct {
 	*tree.Report
 	Dialect grammar.Dialect // whose defaults apply
-	// The others are options of manifest.Load.
-	AllowPrivileged, Steady, Awake, Inward, Unwatched bool
+	// AllowPrivileged is an option of manifest.Load.
+	AllowPrivileged bool
+	// These say what the format of the rack does not support yet. NoBalancers includes all that came with balancers.
+	NoAutoscaling, NoSleep, NoBalancers, NoWatch bool
 	// HiddenHosts is set if a host name comes from the environment.
 	HiddenHosts bool
 }
@@ -123,7 +125,7 @@ const certificateLifeMin = time.Hour
 
 func (l *Loader) certificate(spec *api.ServiceSpec, n *tree.Node) {
 	text := n.Get("duration")
-	if l.Inward {
+	if l.NoBalancers {
 		return
 	}
 	if spec.Certificate = n.Get("id").String(""); text == nil {

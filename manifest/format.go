@@ -1,0 +1,26 @@
+package manifest
+
+// Each of these is the first format of a rack with what its comment says. Servers and nodes that read only an older
+// one would reject or ignore it.
+const (
+	formatAutoscaling = 4  // the scale of a service follows its load
+	formatFiles       = 5  // processes get files and directories, and run commands beside the main one
+	formatBalancers   = 6  // balancers, canaries, http, log drains and the choice of certificates
+	formatSleep       = 7  // a service can scale to zero, by queries, and have metrics of its own
+	formatWatch       = 12 // deployment.overlap, deployment.watch and health.ports
+)
+
+// unsupported is what the format of a rack does not support yet.
+type unsupported struct{ autoscaling, files, balancers, sleep, watch bool }
+
+// unsupported combines Format with the deprecated options.
+func (o Options) unsupported() unsupported {
+	before := func(format uint32) bool { return o.Format != 0 && o.Format < format }
+	return unsupported{
+		autoscaling: before(formatAutoscaling) || o.Steady,
+		files:       before(formatFiles) || o.Plain,
+		balancers:   before(formatBalancers) || o.Inward,
+		sleep:       before(formatSleep) || o.Awake,
+		watch:       before(formatWatch),
+	}
+}
