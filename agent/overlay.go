@@ -47,10 +47,10 @@ func openNetwork(ctx context.Context, o Options, machine api.Node, domain string
 			conf.Cluster, err = netip.ParsePrefix(own.Network)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the servers gave this node a subnet that is none: %w", err)
+			return nil, fmt.Errorf("the servers gave this node an invalid subnet: %w", err)
 		}
 		if conf.Underlay, err = netip.ParseAddr(o.Addr); err != nil {
-			return nil, api.Errorf(api.CodeInvalid, "the address of the node, %q, is none: use --node-addr IP", o.Addr)
+			return nil, api.Errorf(api.CodeInvalid, "the address of the node, %q, is not an IP address: use --node-addr IP", o.Addr)
 		}
 	}
 	return network.New(ctx, conf)
@@ -105,12 +105,12 @@ func (n *Node) setPeers(ctx context.Context, peers []*pb.Peer) error {
 	for _, p := range peers {
 		addr, err := netip.ParseAddr(p.Addr)
 		if err != nil {
-			n.agent.log.Error("node has an address that is none", "node", p.Node, "addr", p.Addr)
+			n.agent.log.Error("node has an invalid address", "node", p.Node, "addr", p.Addr)
 			continue
 		}
 		subnet, err := netip.ParsePrefix(p.Subnet)
 		if err != nil {
-			n.agent.log.Error("node has a subnet that is none", "node", p.Node, "subnet", p.Subnet)
+			n.agent.log.Error("node has an invalid subnet", "node", p.Node, "subnet", p.Subnet)
 			continue
 		}
 		list = append(list, network.Peer{Node: p.Node, Addr: addr, Subnet: subnet})

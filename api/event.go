@@ -33,7 +33,7 @@ const ReasonMax = 500
 func CheckReason(text string) error {
 	switch {
 	case len(text) > ReasonMax:
-		return Errorf(CodeInvalid, "the reason is %d bytes long, the limit is %d; say it shorter", len(text), ReasonMax)
+		return Errorf(CodeInvalid, "the reason is %d bytes long, the limit is %d; shorten it", len(text), ReasonMax)
 	case !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return Errorf(CodeInvalid, "the reason %.80q holds what cannot be printed; write it as one line of text", text)
 	}

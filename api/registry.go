@@ -32,7 +32,7 @@ var (
 // RegistryServer returns the name of a registry as it is used in image names. Users may give it as a URL.
 func RegistryServer(text string) (string, error) {
 	if strings.HasPrefix(text, "http://") {
-		return "", Errorf(CodeInvalid, "registry %.200q: images are pulled by https only; leave http:// away", text)
+		return "", Errorf(CodeInvalid, "registry %.200q: images are pulled by https only; remove http://", text)
 	}
 	server := strings.ToLower(strings.TrimPrefix(text, "https://"))
 	server = versionPath.ReplaceAllString(strings.TrimRight(server, "/"), "")

@@ -100,7 +100,7 @@ func (l *loader) resource(f tree.Field, m *Manifest) Resource {
 	if r.Type == "syslog" && !l.lacks.balancers {
 		target, err := syslog.Target(r.URL, r.Options)
 		if err != nil {
-			l.Warn(n, "resource %s sends no lines: %s", tree.Short(f.Name), err.Error())
+			l.Warn(n, "resource %s sends no logs: %s", tree.Short(f.Name), err.Error())
 		} else {
 			r.Drain, r.URL = target, target.URL
 		}

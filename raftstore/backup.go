@@ -286,7 +286,7 @@ func (s *section) handOver(info *BackupInfo, c contents) error {
 		return c.file(path, b)
 	}
 	if err := json.Unmarshal(b, info); err != nil {
-		return damaged(fmt.Sprintf("what it says of itself cannot be read: %v", err))
+		return damaged(fmt.Sprintf("its metadata cannot be read: %v", err))
 	}
 	return nil
 }

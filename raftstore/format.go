@@ -20,7 +20,7 @@ func (s *Store) checkFormat() error {
 		return nil
 	}
 	return api.Errorf(api.CodeConflict,
-		"the rack has format %d since its upgrade was finished, this program reads up to %d; install the newer version of slipway again, or go back for good with a backup of before: slipwayd restore", n, s.cfg.schema.Newest)
+		"the rack has format %d since its upgrade was finished, this program reads up to %d; install the newer version of slipway again, or go back for good with a backup from before the upgrade: slipwayd restore", n, s.cfg.schema.Newest)
 }
 
 // keepFormat stores the format of the rack on disk.

@@ -72,7 +72,7 @@ func Epoch(dir string) (string, error) {
 // SetEpoch stores the epoch of a directory (Config.Dir) durably. A new server receives its epoch when it joins.
 func SetEpoch(dir, epoch string) error {
 	if epochNumber(epoch) == 0 {
-		return api.Errorf(api.CodeInvalid, "set epoch: %q is none", epoch)
+		return api.Errorf(api.CodeInvalid, "set epoch: %q is not a valid epoch", epoch)
 	}
 	if err := durable.WriteFile(filepath.Join(dir, epochFile), []byte(epoch+"\n")); err != nil {
 		return fmt.Errorf("epoch: %w", err)

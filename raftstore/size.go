@@ -43,7 +43,7 @@ func checkEntrySize(c state.Command, size int) error {
 			what, remedy = fmt.Sprintf(ofRelease, c.Release.App), lessForEach
 		}
 	case state.SetRoutes:
-		what, remedy = fmt.Sprintf("the table of who answers for app %q", c.App),
+		what, remedy = fmt.Sprintf("the route table of app %q", c.App),
 			"finish the upgrade of the rack, or run fewer copies"
 	}
 	return &api.Error{

@@ -75,7 +75,7 @@ func (l limits) judge(s observation) (step, string) {
 	case s.silenced && s.busy.IsZero():
 		return stepDie, "the disk answers again after it had hung; the server starts anew"
 	case stuck >= 10*l.loop:
-		return stepDie, fmt.Sprintf("the loop of the leader has not got on for %s", stuck.Round(time.Second))
+		return stepDie, fmt.Sprintf("the loop of the leader has made no progress for %s", stuck.Round(time.Second))
 	case s.silenced:
 		return stepNone, ""
 	case leads && s.others && busy >= l.silent:
@@ -85,7 +85,7 @@ func (l limits) judge(s observation) (step, string) {
 	case offers && s.full && s.since(s.leaderSince) >= l.settle:
 		return stepOffer, "the disk is full"
 	case offers && stuck >= l.loop:
-		return stepOffer, fmt.Sprintf("the loop of the leader has not got on for %s", stuck.Round(time.Second))
+		return stepOffer, fmt.Sprintf("the loop of the leader has made no progress for %s", stuck.Round(time.Second))
 	}
 	return stepNone, ""
 }

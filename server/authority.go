@@ -42,7 +42,7 @@ func (a *authority) seal(ca *auth.CA, now time.Time) (state.Authority, error) {
 func (a *authority) active() (*auth.CA, error) {
 	record, ok := a.view().Authority()
 	if !ok {
-		return nil, api.Errorf(api.CodeUnavailable, "the rack's authority is not known here yet; try again in a moment")
+		return nil, api.Errorf(api.CodeUnavailable, "this server does not know the rack CA yet; try again in a moment")
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -201,9 +201,9 @@ func TestRogueServers(t *testing.T) {
 	for name, c := range map[string]struct{ token, says string }{
 		"the token of agents":             {first.file(t, JoinAgentTokenFile), "lets machines join with the role agent"},
 		"an admin's token":                {first.file(t, AdminTokenFile), "no join token"},
-		"a token of another rack":         {foreign, "does not show the authority"},
+		"a token of another rack":         {foreign, "does not present the CA"},
 		"another rack's secret":           {secret(foreign) + pin(mine), "not valid"},
-		"the right secret, the wrong pin": {secret(mine) + pin(foreign), "does not show the authority"},
+		"the right secret, the wrong pin": {secret(mine) + pin(foreign), "does not present the CA"},
 		"no token":                        {"", "no join token"},
 	} {
 		rogue := serverConfig(t, 2)

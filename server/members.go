@@ -239,7 +239,7 @@ func (s *Server) openGossip() (err error) {
 		Meta: func() []byte {
 			doc, err := json.Marshal(gossipMeta{Server: s.cfg.serverRecord(id), Applied: s.store.Applied()})
 			if err != nil {
-				s.cfg.Log.Error("this server cannot tell of itself", "err", err)
+				s.cfg.Log.Error("gossip metadata of this server not updated", "err", err)
 			}
 			return doc
 		},

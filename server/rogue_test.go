@@ -401,7 +401,7 @@ func TestRogueTokens(t *testing.T) {
 	replace(t, m)
 	for name, c := range map[string]struct{ token, says string }{
 		"replaced":                {first, "was replaced"},
-		"of before the authority": {second, "of before the rack's authority was replaced"},
+		"of before the authority": {second, "from before the rack CA was replaced"},
 		"of servers":              {m.file(t, JoinServerTokenFile), "lets machines join with the role server"},
 	} {
 		if err := join(c.token, "a2"); err == nil || !strings.Contains(err.Error(), c.says) {

@@ -256,7 +256,7 @@ func TestRotationOutlivesLeaders(t *testing.T) {
 		if why == nil {
 			return "none", false
 		}
-		return *why, strings.Contains(*why, "has replaced the authority that signed the certificate of agent lost")
+		return *why, strings.Contains(*why, "has replaced the CA that signed the certificate of agent lost")
 	})
 	// A client that knows only the old authority learns the new one.
 	client, err := client.Dial(t.Context(), client.Context{Addr: all[0].cfg.GRPCAddr, CA: trust, Token: all[0].file(t, AdminTokenFile)})

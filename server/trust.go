@@ -70,7 +70,7 @@ func (s *Server) keepTrust(ctx context.Context) error {
 			s.link.Recheck()
 		}
 		if err := s.followTrust(ctx); err != nil && ctx.Err() == nil {
-			s.cfg.Log.Debug("the rack's authority not followed yet", "err", err)
+			s.cfg.Log.Debug("change of the rack CA not applied yet", "err", err)
 			again.Reset(trustRetry)
 		}
 		for settled := false; !settled; {

@@ -69,7 +69,7 @@ func mountNFS(ctx context.Context, share, dir string, readOnly bool) error {
 	server, _, _ := strings.Cut(share, ":")
 	conn, err := (&net.Dialer{Timeout: dialMax}).DialContext(ctx, "tcp4", net.JoinHostPort(server, nfsPort))
 	if err != nil {
-		return api.Errorf(api.CodeUnavailable, "the file server does not answer: %w", err)
+		return api.Errorf(api.CodeUnavailable, "the NFS server does not answer: %w", err)
 	}
 	there, here := conn.RemoteAddr().(*net.TCPAddr).IP, conn.LocalAddr().(*net.TCPAddr).IP
 	conn.Close()
@@ -97,11 +97,11 @@ func mountError(err error) error {
 		return nil
 	case errors.Is(err, unix.ENODEV):
 		return api.Errorf(api.CodeInvalid,
-			"the kernel of this node has no client for NFS 4; install one that has the module nfsv4, or keep the service away with a constraint")
+			"the kernel of this node has no NFSv4 client; install one that has the module nfsv4, or keep the service away with a constraint")
 	case errors.Is(err, unix.ENOENT):
-		return api.Errorf(api.CodeNotFound, "the file server has no such directory, or does not show it to this node")
+		return api.Errorf(api.CodeNotFound, "the NFS server has no such directory, or does not export it to this node")
 	case errors.Is(err, unix.EACCES), errors.Is(err, unix.EPERM):
-		return api.Errorf(api.CodeDenied, "the file server does not let this node have it; add the node to its exports: %w",
+		return api.Errorf(api.CodeDenied, "the NFS server denies this node access; add the node to its exports: %w",
 			err)
 	}
 	return api.Errorf(api.CodeUnavailable, "%w", err)

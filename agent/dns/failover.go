@@ -49,7 +49,7 @@ func (d *Failover) save() {
 	}
 	if err := d.Zone.Save(d.File); err != nil {
 		if !d.said {
-			d.Log.Warn("names answered by the agent alone", "err", err)
+			d.Log.Warn("DNS queries are answered by the agent alone", "err", err)
 		}
 		d.said = true
 		return
@@ -79,7 +79,7 @@ func (d *Failover) Run(ctx context.Context) {
 		}
 		if err == nil || silences == 0 || silences >= timeoutsMax {
 			if err := d.Redirect(ctx, port); err != nil && ctx.Err() == nil {
-				d.Log.Error("names not answered by the deputy", "err", err)
+				d.Log.Error("DNS queries not redirected", "err", err)
 			}
 		}
 		if to != nil {
@@ -105,7 +105,7 @@ func (d *Failover) check(ctx context.Context, to *link) (*link, error) {
 	}
 	to.close()
 	if !current {
-		return nil, errors.New("the deputy has old names")
+		return nil, errors.New("the secondary DNS server has old records")
 	}
 	return connect(ctx, d.File, zone)
 }

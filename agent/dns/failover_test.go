@@ -39,19 +39,19 @@ func TestNamesAreLedToWhoKnowsThem(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	running.Go(func() { d.Run(ctx) })
-	led := func(what string, toDeputy bool) {
+	led := func(what string, toSecondary bool) {
 		t.Helper()
 		await.For(t, what, time.Minute, func() (string, bool) {
 			port := <-leads
-			return "questions led elsewhere", (port != 0) == toDeputy
+			return "questions led elsewhere", (port != 0) == toSecondary
 		})
 	}
-	led("no deputy", false)
+	led("no secondary", false)
 	d.Set(map[string][]netip.AddrPort{"web.shop": nil})
 	serving, dismiss := context.WithCancel(ctx)
 	var deputies sync.WaitGroup
 	deputies.Go(func() { NewSecondary(d.File, d.Log).Run(serving) })
-	led("a deputy that answers", true)
+	led("a secondary that answers", true)
 	var to *link
 	for i := range 300 { // more than one connection may carry
 		var err error
@@ -64,12 +64,12 @@ func TestNamesAreLedToWhoKnowsThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.Set(map[string][]netip.AddrPort{"db.shop": nil})
-	led("a deputy that cannot be told the newest names", false)
+	led("a secondary that cannot be told the newest names", false)
 	if err := os.Rename(dir+"-lost", dir); err != nil {
 		t.Fatal(err)
 	}
-	led("a deputy that knows them again", true)
+	led("a secondary that knows them again", true)
 	dismiss()
 	deputies.Wait()
-	led("a deputy that has ended", false)
+	led("a secondary that has ended", false)
 }

@@ -43,7 +43,7 @@ func connect(ctx context.Context, file string, z Zone) (*link, error) {
 	}
 	port, err := strconv.ParseUint(string(doc), 10, 16)
 	if err != nil {
-		return nil, fmt.Errorf("port of the deputy: %w", err)
+		return nil, fmt.Errorf("port of the secondary DNS server: %w", err)
 	}
 	client := &dns.Client{Net: "tcp", Timeout: answerMax}
 	conn, err := client.DialContext(ctx, netip.AddrPortFrom(z.Gateway, uint16(port)).String())

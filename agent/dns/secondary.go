@@ -72,7 +72,7 @@ func (d *Secondary) Run(ctx context.Context) {
 		if gateway := d.refresh(); gateway.IsValid() {
 			if err := d.serve(ctx, gateway); err != nil {
 				if wait = serveRetry; err.Error() != failed {
-					d.log.Warn("names not answered for the agent", "err", err)
+					d.log.Warn("secondary DNS server not serving", "err", err)
 				}
 				failed = err.Error()
 			}

@@ -52,7 +52,7 @@ func TestSecondaryFollowsItsZone(t *testing.T) {
 	stop := start()
 	defer func() { stop() }()
 	if port, err := FindSecondary(t.Context(), file, Zone{}); err == nil {
-		t.Errorf("without notes there is a deputy on port %d", port)
+		t.Errorf("without notes there is a secondary on port %d", port)
 	}
 	n := Zone{Gateway: netip.MustParseAddr("127.0.0.1"), Domain: "dev.local", Network: netip.MustParsePrefix("10.88.0.0/16"), Names: map[string][]netip.AddrPort{"web.shop": at("10.88.0.2")}}
 	keep(n)

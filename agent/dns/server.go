@@ -69,7 +69,7 @@ func (s *Server) Run(ctx context.Context) error {
 		group.Go(func() error {
 			defer settle()
 			if err := server.ListenAndServe(); err != nil && ctx.Err() == nil {
-				return fmt.Errorf("answer names on %s/%s: %w", s.addr, network, err)
+				return fmt.Errorf("serve DNS on %s/%s: %w", s.addr, network, err)
 			}
 			return nil
 		})

@@ -133,7 +133,7 @@ func deviceNumber(path string) (uint64, error) {
 		return 0, fmt.Errorf("is not there; load its driver, or remove it from the agent's flags")
 	}
 	if err != nil {
-		return 0, fmt.Errorf("cannot be looked at: %w", err)
+		return 0, fmt.Errorf("cannot be accessed: %w", err)
 	}
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if info.Mode()&os.ModeDevice == 0 || !ok {

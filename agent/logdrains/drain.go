@@ -261,7 +261,7 @@ func (d *drain) send(ctx context.Context) {
 func (d *drain) apply(n int, o outcome, now time.Time) {
 	pace, next := Next(d.pace, n, o, now, rand.Float64())
 	if pace.Problem != "" && d.pace.Problem == "" {
-		d.log.Warn("drain has a problem", "problem", pace.Problem)
+		d.log.Warn("log drain has a problem", "problem", pace.Problem)
 	}
 	d.pace = pace
 	sent, dropped := uint64(0), uint64(next.Refused)
@@ -377,7 +377,7 @@ func (d *drain) status() api.DrainCounts {
 		c.Waiting += api.Bytes(s.waiting())
 	}
 	if took := time.Since(began); !began.IsZero() && took > slowAfter {
-		c.Problem = fmt.Sprintf("the target has not taken the next lines for %s", took.Round(time.Second))
+		c.Problem = fmt.Sprintf("the target has not accepted log lines for %s", took.Round(time.Second))
 	}
 	return c
 }

@@ -62,7 +62,7 @@ func (d *Drains) Set(m *pb.Drains) {
 	for _, doc := range m.GetDrain() {
 		a, err := pb.Unmarshal[api.DrainAssignment](doc)
 		if err != nil {
-			d.log.Error("drain not understood, see whether this agent is as new as the servers", "err", err)
+			d.log.Error("log drain not understood, see whether this agent is as new as the servers", "err", err)
 			continue
 		}
 		if a.Keep != nil {
@@ -113,7 +113,7 @@ func (d *Drains) apply(ctx context.Context, set []api.DrainAssignment) {
 		}
 		one, err := newDrain(a, d.node, d.catalog, d.log)
 		if err != nil {
-			d.log.Error("drain not started", "drain", a.Name, "err", err)
+			d.log.Error("log drain not started", "drain", a.Name, "err", err)
 			continue
 		}
 		r := &running{drain: one, ended: make(chan struct{})}
@@ -153,7 +153,7 @@ func (d *Drains) removePlaces(keep map[string]bool) {
 		}
 	}
 	if err != nil {
-		d.log.Warn("places of removed drains not removed", "err", err)
+		d.log.Warn("positions of removed log drains not deleted", "err", err)
 	}
 }
 
@@ -209,7 +209,7 @@ func (d *Drains) test(ctx context.Context, name string) (c api.DrainCounts, ok b
 	}
 	o := t.Send(ctx, []logLine{{
 		logSource: &logSource{App: app, Node: d.node, System: true}, Seq: 1, At: time.Now(), Stream: "system",
-		Text: fmt.Appendf(nil, "test of drain %s from node %s", name, d.node),
+		Text: fmt.Appendf(nil, "test of log drain %s from node %s", name, d.node),
 	}})
 	c.Problem = o.Problem
 	if o.Verdict == batchAccepted {

@@ -4,11 +4,11 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	linesDesc = prometheus.NewDesc(
-		"slipway_drain_lines_total", "Lines of a drain, by result: sent or dropped.", []string{"drain", "result"}, nil)
+		"slipway_drain_lines_total", "Log lines of a log drain, by result: sent or dropped.", []string{"drain", "result"}, nil)
 	waitingDesc = prometheus.NewDesc(
-		"slipway_drain_waiting_bytes", "Size of the lines that a drain has not sent yet, in bytes.", []string{"drain"}, nil)
+		"slipway_drain_waiting_bytes", "Size of the log lines that a log drain has not sent yet, in bytes.", []string{"drain"}, nil)
 	failingDesc = prometheus.NewDesc(
-		"slipway_drain_failing", "1 while the target of a drain does not take lines.", []string{"drain"}, nil)
+		"slipway_drain_failing", "1 while the target of a log drain does not accept log lines.", []string{"drain"}, nil)
 )
 
 // Describe implements prometheus.Collector.

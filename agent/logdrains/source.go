@@ -212,7 +212,7 @@ func (s *source) store(reader string, place uint64, log *slog.Logger) {
 		return
 	}
 	if err := logfmt.WritePlace(s.dir, reader, place); err != nil {
-		log.Debug("place of drain not stored", "process", s.Process, "err", err) // the log is deleted, or the disk full
+		log.Debug("position of log drain not stored", "process", s.Process, "err", err) // log deleted, or disk full
 		return
 	}
 	s.stored = place

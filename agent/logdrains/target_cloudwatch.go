@@ -126,7 +126,7 @@ func (c *cloudWatch) put(ctx context.Context, stream string, events []event) out
 		return outcome{}
 	}
 	return outcome{Verdict: batchPartly, Refused: min(refused, len(events)),
-		Problem: "AWS refuses lines that are older than 14 days or the retention of the group, or from the future; " +
+		Problem: "AWS refuses log lines that are older than 14 days or the retention of the group, or from the future; " +
 			"check the clock of the node"}
 }
 
@@ -179,11 +179,11 @@ func (c *cloudWatch) judge(err error) outcome {
 	case "InvalidParameterException":
 		o.Verdict = batchTooLarge // smaller batches find the line that AWS does not want
 	case "AccessDeniedException":
-		o.Problem += "; give the keys of the drain the rights that docs/logs.md lists"
+		o.Problem += "; give the keys of the log drain the rights that docs/logs.md lists"
 	case "UnrecognizedClientException", "ExpiredTokenException", "InvalidSignatureException":
-		o.Problem += "; add the drain again with other keys"
+		o.Problem += "; add the log drain again with other keys"
 	case "ThrottlingException", "ServiceUnavailableException":
-		o.Problem += "; the drain tries again"
+		o.Problem += "; the log drain tries again"
 	}
 	if refused.Request != "" {
 		o.Problem += " (request " + refused.Request + ")"

@@ -69,7 +69,7 @@ func judgeBulk(body []byte, lines int) outcome {
 	}
 	if len(answer.Items) != lines {
 		return outcome{Verdict: sendAgain,
-			Problem: fmt.Sprintf("the answer tells of %d lines, not of %d", len(answer.Items), lines)}
+			Problem: fmt.Sprintf("the response covers %d log lines, not %d", len(answer.Items), lines)}
 	}
 	o := outcome{Verdict: batchPartly}
 	for i, item := range answer.Items {
@@ -82,7 +82,7 @@ func judgeBulk(body []byte, lines int) outcome {
 			default:
 				o.Again = append(o.Again, i)
 			}
-			o.Problem = cmp.Or(o.Problem, fmt.Sprintf("lines refused with status %d: %s", result.Status,
+			o.Problem = cmp.Or(o.Problem, fmt.Sprintf("log lines refused with status %d: %s", result.Status,
 				excerpt([]byte(result.Error.Type+": "+result.Error.Reason))))
 		}
 	}

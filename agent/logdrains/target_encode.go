@@ -140,5 +140,5 @@ func judgePartial(body []byte, lines int) outcome {
 		return outcome{}
 	}
 	return outcome{Verdict: batchPartly, Refused: min(n, lines),
-		Problem: "lines refused: " + excerpt([]byte(answer.PartialSuccess.Message))}
+		Problem: "log lines refused: " + excerpt([]byte(answer.PartialSuccess.Message))}
 }

@@ -92,7 +92,7 @@ func guard(e *endpoint.Endpoint, address string) error {
 		return ok && here.IP.Equal(ip.AsSlice())
 	})
 	if isOwn || !ip.IsGlobalUnicast() {
-		return fmt.Errorf("the manifest of an app may not send lines to %s; an admin can: slipway drains add", ip)
+		return fmt.Errorf("the manifest of an app may not send logs to %s; an admin can: slipway drains add", ip)
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func (w *web) isolate(ctx context.Context, line []logLine, denied outcome) outco
 	l := &line[0]
 	harmless := []logLine{{
 		logSource: &logSource{App: l.App, Node: l.Node, System: true}, Seq: 1, At: time.Now(), Stream: "system",
-		Text: fmt.Appendf(nil, "test of the drain, because the target did not take line %d of process %s", l.Seq, l.Process),
+		Text: fmt.Appendf(nil, "test of the log drain, because the target did not accept log line %d of process %s", l.Seq, l.Process),
 	}}
 	for range 2 {
 		if w.post(ctx, harmless).Verdict != batchAccepted {
@@ -77,7 +77,7 @@ func (w *web) isolate(ctx context.Context, line []logLine, denied outcome) outco
 			return o
 		}
 	}
-	return outcome{Verdict: batchRefused, Problem: denied.Problem + "; it takes other lines"}
+	return outcome{Verdict: batchRefused, Problem: denied.Problem + "; it accepts other log lines"}
 }
 
 // post makes a request.

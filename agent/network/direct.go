@@ -40,7 +40,7 @@ func (n *Network) loadPaths() {
 	}
 	have, err := n.readForwarding(device.Attrs().Index)
 	if err != nil {
-		n.cfg.Log.Warn("ways to other nodes have to be found out again", "err", err)
+		n.cfg.Log.Warn("routes to other nodes have to be probed again", "err", err)
 		return
 	}
 	for _, p := range n.peers {
@@ -105,7 +105,7 @@ func (n *Network) probePeers() (soon bool, err error) {
 	}
 	answered, err := n.probeDirect(asked)
 	if err != nil {
-		return false, fmt.Errorf("try the direct way to other nodes: %w", err)
+		return false, fmt.Errorf("probe the direct routes to other nodes: %w", err)
 	}
 	there, err := liveNeighbours()
 	if err != nil {
@@ -127,7 +127,7 @@ func (n *Network) probePeers() (soon bool, err error) {
 		}
 		if was != w.overlay {
 			changed = true
-			n.cfg.Log.Info("another way to a node", "node", p.Node, "overlay", w.overlay)
+			n.cfg.Log.Info("route to a node changed", "node", p.Node, "overlay", w.overlay)
 		}
 	}
 	if changed {

@@ -28,11 +28,11 @@ func (n *Network) RedirectDNS(ctx context.Context, port uint16) error {
 	}
 	if err != nil {
 		n.dnsPort = was
-		return fmt.Errorf("lead questions for names to port %d: %w", port, err)
+		return fmt.Errorf("redirect DNS queries to port %d: %w", port, err)
 	}
 	// Otherwise a client that keeps the same source port would be redirected to the previous port forever.
 	if err := deleteFlows(dnsFlows(n.Gateway())); err != nil {
-		return fmt.Errorf("forget the flows of questions for names: %w", err)
+		return fmt.Errorf("delete the conntrack entries of DNS queries: %w", err)
 	}
 	return nil
 }

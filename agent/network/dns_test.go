@@ -44,7 +44,7 @@ func TestNamesOutliveTheAgent(t *testing.T) {
 		})
 		return func() { cancel(); <-ended }
 	}
-	deputy := func() (stop func()) {
+	secondary := func() (stop func()) {
 		return start(func(ctx context.Context) error {
 			dns.NewSecondary(file, slog.New(slog.NewTextHandler(t.Output(), nil))).Run(ctx)
 			return nil
@@ -52,7 +52,7 @@ func TestNamesOutliveTheAgent(t *testing.T) {
 	}
 	// lead waits for a secondary server on another port than before, and redirects DNS queries to it.
 	lead := func(before uint16) (port uint16) {
-		eventually(t, "no deputy", func() string {
+		eventually(t, "no secondary", func() string {
 			err := inNamespace(t, h.ns, func() (err error) { port, err = dns.FindSecondary(t.Context(), file, notes); return err })
 			if err == nil && port == before {
 				return "it is the last one"
@@ -106,7 +106,7 @@ func TestNamesOutliveTheAgent(t *testing.T) {
 		<-began
 	}
 	resolves("by the agent")
-	stopFirst := deputy()
+	stopFirst := secondary()
 	first := lead(0)
 	resolves("by both")
 	for _, s := range servers {
@@ -117,12 +117,12 @@ func TestNamesOutliveTheAgent(t *testing.T) {
 	resolves("without an agent")
 	h.open() // a new agent starts
 	resolves("while one starts")
-	stopSecond := deputy()
+	stopSecond := secondary()
 	lead(first)
 	stopFirst()
-	resolves("by the next deputy")
+	resolves("by the next secondary")
 	stopSecond()
-	defer deputy()()
+	defer secondary()()
 	lead(0)
 	resolves("by one that comes after a crash")
 }

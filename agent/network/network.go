@@ -119,7 +119,7 @@ func New(ctx context.Context, cfg Config) (*Network, error) {
 	n.loadPaths()
 	if err := n.reconcile(ctx); errors.As(err, new(unreachableError)) {
 		// The link to a peer may not be up yet. Run or the next SetPeers tries again.
-		n.cfg.Log.Warn("peers of before not all reached", "err", err)
+		n.cfg.Log.Warn("not all previous peers reached", "err", err)
 	} else if err != nil {
 		return nil, err
 	}

@@ -130,7 +130,7 @@ func (n *Network) ensureOverlay() (index int, err error) {
 		switch err := netlink.LinkAdd(want); {
 		case errors.Is(err, unix.EEXIST):
 			return 0, api.Errorf(api.CodeConflict,
-				"overlay %s: another device of this machine has number %d on UDP port %d; give the rack another port",
+				"overlay %s: another device of this machine has VNI %d on UDP port %d; give the rack another port",
 				n.overlay, want.VxlanId, want.Port)
 		case err != nil:
 			return 0, fmt.Errorf("create overlay %s: %w", n.overlay, err)

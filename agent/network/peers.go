@@ -185,7 +185,7 @@ func (n *Network) loadPeers() {
 		n.peers, err = n.validPeers(peers)
 	}
 	if err != nil {
-		n.cfg.Log.Warn("peers of before not all known", "err", err)
+		n.cfg.Log.Warn("not all previous peers known", "err", err)
 	}
 }
 

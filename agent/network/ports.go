@@ -164,7 +164,7 @@ func deleteUDPFlows(ports []api.HostPort) error {
 		return nil
 	}
 	if err := deleteFlows(udp); err != nil {
-		return fmt.Errorf("forget the flows of UDP host ports: %w", err)
+		return fmt.Errorf("delete the conntrack entries of UDP host ports: %w", err)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (n *Network) Run(ctx context.Context) error {
 			n.repair(ctx)
 			again, err := n.probePeers()
 			if err != nil && ctx.Err() == nil {
-				n.cfg.Log.Error("ways to other nodes not found out", "err", err)
+				n.cfg.Log.Error("routes to other nodes not probed", "err", err)
 			}
 			timer.Reset(repairEvery)
 			if again {
@@ -59,9 +59,9 @@ func (n *Network) Run(ctx context.Context) error {
 func (n *Network) watch() (changed chan netlink.RouteUpdate, stop func()) {
 	changed, ended := make(chan netlink.RouteUpdate), make(chan struct{})
 	if err := netlink.RouteSubscribeWithOptions(changed, ended, netlink.RouteSubscribeOptions{
-		ErrorCallback: func(err error) { n.cfg.Log.Debug("changes of routes no more heard of", "err", err) },
+		ErrorCallback: func(err error) { n.cfg.Log.Debug("subscription to route changes ended", "err", err) },
 	}); err != nil {
-		n.cfg.Log.Warn("changes of routes not heard of, only looked for", "err", err)
+		n.cfg.Log.Warn("no subscription to route changes, polling instead", "err", err)
 		return nil, func() {}
 	}
 	return changed, func() {

@@ -70,7 +70,7 @@ func (n *Network) readForwarding(overlay int) (forwarding, error) {
 	}
 	stations, err := neighbours(overlay, netlink.FAMILY_V4)
 	if err != nil {
-		return r, fmt.Errorf("list stations of overlay %s: %w", n.overlay, err)
+		return r, fmt.Errorf("list neighbours of overlay %s: %w", n.overlay, err)
 	}
 	for _, k := range stations {
 		if k.State == netlink.NUD_PERMANENT {
@@ -79,7 +79,7 @@ func (n *Network) readForwarding(overlay int) (forwarding, error) {
 	}
 	hosts, err := neighbours(overlay, unix.AF_BRIDGE)
 	if err != nil {
-		return r, fmt.Errorf("list hosts of overlay %s: %w", n.overlay, err)
+		return r, fmt.Errorf("list FDB entries of overlay %s: %w", n.overlay, err)
 	}
 	for _, k := range hosts {
 		if k.IP != nil {
@@ -135,7 +135,7 @@ func kernelNeighbour(overlay int, s neighbour) *netlink.Neigh {
 
 func (n *Network) addNeighbour(overlay int, s neighbour) error {
 	if err := netlink.NeighSet(kernelNeighbour(overlay, s)); err != nil {
-		return fmt.Errorf("station %s of overlay %s: %w", s.addr, n.overlay, err)
+		return fmt.Errorf("neighbour %s of overlay %s: %w", s.addr, n.overlay, err)
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func removeNeighbour(overlay int, s neighbour, want forwarding) error {
 		}
 	}
 	if err := netlink.NeighDel(kernelNeighbour(overlay, s)); err != nil && !errors.Is(err, unix.ENOENT) {
-		return fmt.Errorf("remove station %s of the overlay: %w", s.addr, err)
+		return fmt.Errorf("remove neighbour %s of the overlay: %w", s.addr, err)
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func kernelFDBEntry(overlay int, r fdbEntry) *netlink.Neigh {
 
 func (n *Network) addFDBEntry(overlay int, r fdbEntry) error {
 	if err := netlink.NeighSet(kernelFDBEntry(overlay, r)); err != nil {
-		return fmt.Errorf("host %s of overlay %s: %w", r.host, n.overlay, err)
+		return fmt.Errorf("FDB entry %s of overlay %s: %w", r.host, n.overlay, err)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func removeFDBEntry(overlay int, r fdbEntry, want forwarding) error {
 		}
 	}
 	if err := netlink.NeighDel(kernelFDBEntry(overlay, r)); err != nil && !errors.Is(err, unix.ENOENT) {
-		return fmt.Errorf("remove host %s of the overlay: %w", r.host, err)
+		return fmt.Errorf("remove FDB entry %s of the overlay: %w", r.host, err)
 	}
 	return nil
 }

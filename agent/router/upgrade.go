@@ -44,11 +44,11 @@ func (x *exchange) switchProtocols(c *targets.Conn, h http1.Response) error {
 	// every failed read, even a timeout, as the end of the request, and close the connection to the target.
 	early := make([]byte, rw.Reader.Buffered())
 	if _, err := io.ReadFull(rw.Reader, early); err != nil {
-		return fmt.Errorf("take over what the client has said: %w", err)
+		return fmt.Errorf("read the buffered data of the client: %w", err)
 	}
 	if t.Run(http1.Switching(header), io.MultiReader(bytes.NewReader(early), client), c.Reader) {
 		x.router.failures.note(x.route.Key, h.Status,
-			fmt.Errorf("nobody spoke on an upgraded connection for %s; websocketTimeout in the manifest sets another limit",
+			fmt.Errorf("an upgraded connection was idle for %s; websocketTimeout in the manifest sets another limit",
 				limits.Idle))
 	}
 	return nil

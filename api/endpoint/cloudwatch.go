@@ -56,21 +56,21 @@ func ofCloudWatch(t api.DrainTarget, u *url.URL) (Endpoint, error) {
 		case "days":
 			var err error
 			if e.Logs.Days, err = strconv.Atoi(value); err != nil || !slices.Contains(retentions, e.Logs.Days) {
-				return e, api.Errorf(api.CodeInvalid, "AWS does not keep lines for %.20q days; use %s", value, numbers(retentions))
+				return e, api.Errorf(api.CodeInvalid, "AWS does not keep logs for %.20q days; use %s", value, numbers(retentions))
 			}
 		default:
 			return e, api.Errorf(api.CodeInvalid,
-				"a drain to CloudWatch has no option %.50q; it has region, access-key, days and endpoint", name)
+				"a log drain to CloudWatch has no option %.50q; it has region, access-key, days and endpoint", name)
 		}
 	}
 	switch {
 	case !regionRule.MatchString(e.Logs.Region):
-		return e, api.Errorf(api.CodeInvalid, "a drain to CloudWatch needs its region, such as ?region=eu-west-1")
+		return e, api.Errorf(api.CodeInvalid, "a log drain to CloudWatch needs its region, such as ?region=eu-west-1")
 	case !keyRule.MatchString(e.Logs.AccessKey) || t.Headers[SecretKey] == "" || len(t.Headers) > 1:
 		return e, api.Errorf(api.CodeInvalid,
-			"a drain to CloudWatch needs keys: add &access-key=AK to the URL, and --header %s < secret", SecretKey)
+			"a log drain to CloudWatch needs keys: add &access-key=AK to the URL, and --header %s < secret", SecretKey)
 	case t.Guarded || t.Template != "":
-		return e, api.Errorf(api.CodeInvalid, "only `slipway drains add` can send lines to CloudWatch")
+		return e, api.Errorf(api.CodeInvalid, "only `slipway drains add` can send logs to CloudWatch")
 	}
 	return e, nil
 }

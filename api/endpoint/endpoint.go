@@ -86,7 +86,7 @@ func Of(t api.DrainTarget) (Endpoint, error) {
 	}
 	if err != nil || u.Hostname() == "" {
 		return Endpoint{}, api.Errorf(api.CodeInvalid,
-			"the URL of the drain is not valid; use one such as syslog+tls://logs.example.com:6514 or https://logs.example.com/path")
+			"the URL of the log drain is not valid; use one such as syslog+tls://logs.example.com:6514 or https://logs.example.com/path")
 	}
 	for name, value := range t.Headers {
 		if !headerName(name) || strings.ContainsAny(value, "\r\n\x00") {
@@ -94,7 +94,7 @@ func Of(t api.DrainTarget) (Endpoint, error) {
 		}
 	}
 	if len(t.Headers) > headersMax {
-		return Endpoint{}, api.Errorf(api.CodeExhausted, "the drain has %d headers, the limit is %d",
+		return Endpoint{}, api.Errorf(api.CodeExhausted, "the log drain has %d headers, the limit is %d",
 			len(t.Headers), headersMax)
 	}
 	if s, ok := syslogSchemes[u.Scheme]; ok {
@@ -102,7 +102,7 @@ func Of(t api.DrainTarget) (Endpoint, error) {
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return Endpoint{}, api.Errorf(api.CodeInvalid,
-			"drains do not know the scheme %.50q; use syslog+tls, syslog+tcp, syslog+udp, https, http or file", u.Scheme)
+			"log drains do not support the scheme %.50q; use syslog+tls, syslog+tcp, syslog+udp, https, http or file", u.Scheme)
 	}
 	return ofHTTP(u)
 }
@@ -154,7 +154,7 @@ func ofFile(t api.DrainTarget, u *url.URL) (Endpoint, error) {
 	dir, name := path.Split(u.Path)
 	e := Endpoint{Format: File, Path: u.Path, Max: fileSizeDefault << 20, Files: filesDefault}
 	if u.Host != "" || dir != FileDir+"/" || !fileName.MatchString(name) || len(name) > api.NameMax {
-		return e, api.Errorf(api.CodeInvalid, "files with lines are in %s on the nodes; write file://%s/NAME", FileDir,
+		return e, api.Errorf(api.CodeInvalid, "log files are in %s on the nodes; write file://%s/NAME", FileDir,
 			FileDir)
 	}
 	if t.Guarded || t.Template != "" || t.Roots != "" || len(t.Headers) > 0 {

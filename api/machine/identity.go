@@ -70,7 +70,7 @@ func (i *Identity) Reload() error {
 	}
 	trust, err := os.ReadFile(filepath.Join(i.dir, TrustFile))
 	if err != nil {
-		return fmt.Errorf("read the rack's authorities: %w", err)
+		return fmt.Errorf("read the rack CA certificates: %w", err)
 	}
 	h, err := parse(pair, trust)
 	if err != nil {
@@ -233,13 +233,13 @@ func (i *Identity) Client(role string) *tls.Config {
 		VerifyConnection: func(s tls.ConnectionState) error {
 			h := i.held()
 			if err := verify(s, h.pool); err != nil {
-				return fmt.Errorf("%w; if the rack's authority was replaced while this machine was away, %s", err, i.anew())
+				return fmt.Errorf("%w; if the rack CA was replaced while this machine was offline, %s", err, i.anew())
 			}
 			if err := h.name.admits(s.PeerCertificates[0], role); err != nil {
 				return err
 			}
 			if role == RoleServer && h.replaced(s) {
-				return api.Errorf(api.CodeDenied, "the rack has replaced the authority that signed the certificate of %s; %s",
+				return api.Errorf(api.CodeDenied, "the rack has replaced the CA that signed the certificate of %s; %s",
 					h.name, i.anew())
 			}
 			return i.expired(h)

@@ -131,7 +131,7 @@ func (i *Identity) Follow(
 		if err = pb.FromError(err); err == nil && (reply.Issuer != issuer || !slices.Equal(reply.Trusts, trusts)) {
 			if err = renew(ctx); err == nil {
 				if now, all := i.Holds(); now != reply.Issuer || !slices.Equal(all, reply.Trusts) {
-					err = api.Errorf(api.CodeUnavailable, "the server that renews certificates does not know the rack's authority yet")
+					err = api.Errorf(api.CodeUnavailable, "the server that renews certificates does not know the rack CA yet")
 				}
 			}
 		}

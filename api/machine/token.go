@@ -50,7 +50,7 @@ func pinned(fingerprint string) *tls.Config {
 				}
 			}
 			return api.Errorf(api.CodeDenied,
-				"the other end does not show the authority that the token pins; the token may be of another rack, or older than the rack's authority: get a new one with: slipway rack join-token agent, or server for a server")
+				"the server does not present the CA that the token pins; the token may be for another rack, or older than the rack CA: get a new one with: slipway rack join-token agent, or server for a server")
 		},
 	}
 }

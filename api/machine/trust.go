@@ -95,12 +95,12 @@ func parseAuthorities(text []byte) ([]*x509.Certificate, error) {
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, fmt.Errorf("read the rack's authorities: %w", err)
+			return nil, fmt.Errorf("read the rack CA certificates: %w", err)
 		}
 		out = append(out, c)
 	}
 	if len(out) == 0 {
-		return nil, api.Errorf(api.CodeInvalid, "the authorities of the rack are not certificates in PEM")
+		return nil, api.Errorf(api.CodeInvalid, "the rack CA certificates are not valid PEM")
 	}
 	return out, nil
 }

@@ -64,9 +64,9 @@ func TestRotateAuthority(t *testing.T) {
 	}{
 		{"rack ca", 0, []string{"AUTHORITY     STAGE    SINCE", first.Fingerprint[:12] + "  signing"}},
 		{"rack ca rotate --force", 3, []string{"not waiting for any machine"}},
-		{"rack ca rotate", 0, []string{"Adding a new authority... OK", "  added", "node/n1  node1  waited for  has not told yet whom it trusts"}},
+		{"rack ca rotate", 0, []string{"Adding a new rack CA... OK", "  added", "node/n1  node1  waited for  has not reported yet which CAs it trusts"}},
 		{"rack ca rotate", 3, []string{"is being replaced already; see: slipway rack ca"}},
-		{"rack ca rotate --force", 0, []string{"left behind, has to join again: node/n1 (node1): has not told yet whom it trusts", "Continuing without node/n1... OK"}},
+		{"rack ca rotate --force", 0, []string{"left behind, has to join again: node/n1 (node1): has not reported yet which CAs it trusts", "Continuing without node/n1... OK"}},
 		{"rack ca --json", 0, []string{`"machine": "node/n1"`, `"waited": false`}},
 	} {
 		code, out := rotating(t, conf, strings.Fields(c.args)...)

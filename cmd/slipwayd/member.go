@@ -158,7 +158,7 @@ func (m *member) renew(ctx context.Context) error {
 }
 
 func (m *member) logFollowError(err error) {
-	m.log.Warn("the servers do not know whom this node trusts", "err", err)
+	m.log.Warn("CAs that this node trusts not reported to the servers", "err", err)
 }
 
 func (m *member) logRenewError(err error) {

@@ -43,11 +43,11 @@ type edgeFlags struct {
 
 func (f *edgeFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.proxies, "trusted-proxy", nil,
-		"address or network of balancers in front of the router; only from them does it trust the PROXY protocol, X-Forwarded-For and X-Forwarded-Proto")
+		"address or network of load balancers in front of the router; only from them does it trust the PROXY protocol, X-Forwarded-For and X-Forwarded-Proto")
 	cmd.Flags().IntVar(&f.https, "public-https", 0,
 		"HTTPS port that clients use, if something forwards it to the port of the router; used in redirects")
 	cmd.Flags().DurationVar(&f.keepAlive, "keep-alive", router.KeepAliveDefault,
-		"how long the router keeps idle connections; must be longer than on a balancer in front of it")
+		"how long the router keeps idle connections; must be longer than on a load balancer in front of it")
 	cmd.Flags().BoolVar(&f.standard, "standard-http", false,
 		"serve every request with Go's net/http, and none with the router's own, faster HTTP/1.1 server")
 }

@@ -154,7 +154,7 @@ func (s *setup) start(ctx context.Context, name, identity, enter, addresses, fla
 func readAccess(addr, trust, token string) (client.Context, error) {
 	ca, err := os.ReadFile(trust)
 	if err != nil {
-		return client.Context{}, fmt.Errorf("read the rack's authorities: %w", err)
+		return client.Context{}, fmt.Errorf("read the rack CA certificates: %w", err)
 	}
 	secret, err := readToken(token)
 	return client.Context{Addr: addr, CA: string(ca), Token: secret}, err

@@ -44,7 +44,7 @@ const importedCertificate = `{"id":"imported:www.example.com","domain":"www.exam
 // certificateDay has no authority, so the rack requests nothing.
 func certificateDay(t *testing.T) []ask {
 	form := certificateForm(t, "www.example.com")
-	waits := `{"id":"other.example.com","domain":"other.example.com","domains":\["other.example.com"\],"expiration":"0001-01-01T00:00:00Z","status":"the rack has no authority to request it from; set one: slipway certs authority set"}`
+	waits := `{"id":"other.example.com","domain":"other.example.com","domains":\["other.example.com"\],"expiration":"0001-01-01T00:00:00Z","status":"the rack has no ACME CA to request it from; set one: slipway certs authority set"}`
 	const generate, renew = "POST /certificates/generate", "POST /certificates/{id}/renew"
 	return []ask{
 		{row: "POST /certificates", form: form, want: "^" + importedCertificate + "\n$"},
@@ -55,9 +55,9 @@ func certificateDay(t *testing.T) []ask {
 		{row: generate, form: url.Values{"domains": {"other.example.com"}}, want: "^" + waits + "\n$"},
 		{row: generate, form: url.Values{"domains": {"nobody.example.com"}}, status: 409, want: "add the domain to a manifest"},
 		{row: generate, form: url.Values{"domains": {"other.example.com,nobody.example.com"}}, status: 409, want: `for "nobody.example.com"; add`},
-		{row: generate, form: url.Values{"domains": {"other.example.com"}, "issuer": {"letsencrypt"}}, status: 404, want: "set an authority with"},
+		{row: generate, form: url.Values{"domains": {"other.example.com"}, "issuer": {"letsencrypt"}}, status: 404, want: "set an ACME CA with"},
 		{row: generate, form: url.Values{"domains": {"other.example.com"}, "duration": {"2160h"}}, status: 409, want: "certificate.duration of the service"},
-		{row: renew, path: "/certificates/other.example.com/renew", status: 409, want: "^the rack requests no certificates; set an authority"},
+		{row: renew, path: "/certificates/other.example.com/renew", status: 409, want: "^the rack requests no certificates; set an ACME CA"},
 		{row: renew, path: "/certificates/other/renew", status: 404, want: "^the rack has requested no certificate for app other"},
 		{row: renew, path: "/certificates/nope/renew", status: 404, want: `^no such app: "nope"`},
 		{row: "POST /certificates", form: certificateForm(t, "other.example.com"), want: `^{"id":"imported:other.example.com"`},

@@ -17,7 +17,7 @@ func Target(given string, options map[string]string) (*api.DrainTarget, error) {
 		return nil, errors.New("it has no url; add one under options, such as tcp+tls://logs.example.com:6514")
 	}
 	if t.Template != "" && !strings.Contains(t.Template, "{MESSAGE}") {
-		return nil, errors.New("its format has no {MESSAGE}, which stands for the line")
+		return nil, errors.New("its format has no {MESSAGE}, which stands for the log line")
 	}
 	e, err := endpoint.Of(*t)
 	if err == nil && e.Format != endpoint.Syslog {

@@ -192,7 +192,7 @@ func (c *change) switchAuthority(fingerprint string) *api.Error {
 	}
 	before, ok := c.Authority()
 	if !ok || next.Stage() != api.AuthorityAdded {
-		return api.Errorf(api.CodeConflict, "authority %s is not one that waits to sign", shortFingerprint(fingerprint))
+		return api.Errorf(api.CodeConflict, "rack CA %s cannot become the signer: it is not a newly added CA; see: slipway rack ca", shortFingerprint(fingerprint))
 	}
 	a, passive := *next, *before
 	a.Active, a.Since, passive.Active = true, c.at, false
@@ -228,7 +228,7 @@ func (c *change) removeAuthority(fingerprint string, left []string) *api.Error {
 	case !ok:
 		return api.NotFound("authority", fingerprint, nil)
 	case a.Active:
-		return api.Errorf(api.CodeConflict, "authority %s signs the rack's certificates and cannot be removed",
+		return api.Errorf(api.CodeConflict, "rack CA %s signs the rack's certificates and cannot be removed",
 			shortFingerprint(fingerprint))
 	}
 	c.eraseAuthority(fingerprint)

@@ -34,7 +34,7 @@ func (g *Guard) Joining(r *pb.JoinRequest) (id string, err error) {
 	}
 	if t, ok := v.Token(who.Token); ok && t.Pins != "" && !slices.Contains(v.Trusted(), t.Pins) {
 		return "", api.Errorf(api.CodeDenied,
-			"the join token is of before the rack's authority was replaced; get a new one with: slipway rack join-token %s",
+			"the join token is from before the rack CA was replaced; get a new one with: slipway rack join-token %s",
 			r.Role)
 	}
 	return r.Id, nil

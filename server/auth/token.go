@@ -182,7 +182,7 @@ func (g *Guard) IdentifyMachine(s tls.ConnectionState) (Identity, error) {
 	}
 	if g.check != nil {
 		if err := g.check(s); err != nil {
-			return Identity{}, api.Errorf(api.CodeDenied, "the certificate of %s is good no more: %w", name, err)
+			return Identity{}, api.Errorf(api.CodeDenied, "the certificate of %s is no longer valid: %w", name, err)
 		}
 	}
 	if name.Role == machine.RoleServer {

@@ -91,7 +91,7 @@ func (b *buckets) protect(ctx context.Context, id string) error {
 			IgnorePublicAcls: aws.Bool(true), RestrictPublicBuckets: aws.Bool(true),
 		}})
 	if err != nil {
-		return b.without("the bucket works, but the rack cannot make sure that the public is kept out", err)
+		return b.without("the bucket works, but the rack cannot block public access", err)
 	}
 	_, err = b.api.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{
 		Bucket: &id, ExpectedBucketOwner: b.owner(), LifecycleConfiguration: &types.BucketLifecycleConfiguration{

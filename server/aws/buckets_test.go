@@ -16,7 +16,7 @@ import (
 // this, as those of an older version, the bucket is ready all the same, and an event says what it lacks.
 func TestBucketsAreProtected(t *testing.T) {
 	for denied, want := range map[string]string{
-		"": "", "s3:PutBucketPublicAccessBlock": "the bucket works, but the rack cannot make sure that the public is kept out: AWS refuses: AccessDenied",
+		"": "", "s3:PutBucketPublicAccessBlock": "the bucket works, but the rack cannot block public access: AWS refuses: AccessDenied",
 		"s3:PutLifecycleConfiguration": "the bucket works, but incomplete uploads stay there and cost money: AWS refuses: AccessDenied",
 	} {
 		virtual.Test(t, func(t *testing.T) {

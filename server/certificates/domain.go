@@ -86,7 +86,7 @@ func (s *routersSolver) wait(ctx context.Context, q acme.Challenge) error {
 		}
 		var err error
 		if v, err = s.Store.Next(acks, v.Index()); err != nil {
-			return fmt.Errorf("the router of node %s did not get the answer for the authority within %s", late.Name, ackMax)
+			return fmt.Errorf("the router of node %s did not get the response to the ACME challenge within %s", late.Name, ackMax)
 		}
 	}
 	if api.ChallengeType(q.Type) != api.ChallengeHTTP {
@@ -116,7 +116,7 @@ func (s *routersSolver) check(ctx context.Context, v *state.View, q acme.Challen
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+host+q.HTTP01ResourcePath(), nil)
 	if err != nil {
-		return fmt.Errorf("ask %s for the answer: %w", host, err)
+		return fmt.Errorf("ask %s for the response to the ACME challenge: %w", host, err)
 	}
 	res, err := client.Do(req)
 	if err != nil {
@@ -128,6 +128,6 @@ func (s *routersSolver) check(ctx context.Context, v *state.View, q acme.Challen
 	if err != nil || right || res.StatusCode/100 == 3 {
 		return nil
 	}
-	return fmt.Errorf("%s leads to %s, where something else answers the authority, with status %d; let %s lead to %s",
+	return fmt.Errorf("%s leads to %s, where something else answers the ACME challenge, with status %d; let %s lead to %s",
 		host, peer, res.StatusCode, host, domains.Routers(v))
 }

@@ -121,7 +121,7 @@ func (r *runner) register(
 		return account, err
 	}
 	if now, ok := r.Store.View().Certifier(); !ok || !now.Changed.Equal(c.Changed) {
-		return account, api.Errorf(api.CodeConflict, "the authority was changed during the request")
+		return account, api.Errorf(api.CodeConflict, "the ACME CA was changed during the request")
 	}
 	r.put(ctx, state.PutCertifier{Certifier: stored})
 	return account, ctx.Err()
@@ -147,7 +147,7 @@ func (r *runner) tell(ctx context.Context, v *state.View) {
 	}
 	if err != nil && ctx.Err() == nil {
 		r.tellNext = r.Now().Add(tellAgain)
-		r.Log.Warn("the authority did not take the new e-mail address", "address", c.Email, "err", err)
+		r.Log.Warn("the CA did not accept the new e-mail address", "address", c.Email, "err", err)
 	}
 }
 

@@ -29,7 +29,7 @@ type order struct {
 }
 
 // errWrong means that the authority returned a certificate that cannot be used.
-var errWrong = errors.New("the authority returned a wrong certificate")
+var errWrong = errors.New("the CA returned a wrong certificate")
 
 // order continues the order for a name, or orders a certificate if there is none.
 func (r *runner) order(
@@ -129,12 +129,12 @@ func (o *order) prove(ctx context.Context, way api.ChallengeType, s solver) erro
 	for _, url := range o.Authorizations {
 		authz, err := o.GetAuthorization(ctx, o.account, url)
 		if err != nil {
-			return fmt.Errorf("ask what to prove: %w", err)
+			return fmt.Errorf("get the ACME authorization: %w", err)
 		}
 		i := slices.IndexFunc(authz.Challenges, func(q acme.Challenge) bool { return q.Type == string(way) })
 		if authz.Status == acme.StatusPending {
 			if i < 0 {
-				return fmt.Errorf("the authority does not accept the proof %s for %s", way, authz.IdentifierValue())
+				return fmt.Errorf("the CA does not offer the challenge %s for %s", way, authz.IdentifierValue())
 			}
 			err = o.answer(ctx, authz, authz.Challenges[i], s)
 		} else {
@@ -159,7 +159,7 @@ func (o *order) answer(ctx context.Context, authz acme.Authorization, q acme.Cha
 			return err
 		}
 		if _, err := o.InitiateChallenge(ctx, o.account, q); err != nil {
-			return fmt.Errorf("ask the authority to check: %w", err)
+			return fmt.Errorf("ask the CA to validate the challenge: %w", err)
 		}
 	}
 	_, err := o.PollAuthorization(ctx, o.account, authz)
@@ -174,7 +174,7 @@ func (o *order) fetch(ctx context.Context, host string) (acme.Certificate, error
 			return acme.Certificate{}, fmt.Errorf("create the request for %s: %w", host, err)
 		}
 		if o.Order, err = o.FinalizeOrder(ctx, o.account, o.Order, csr.Raw); err != nil {
-			return acme.Certificate{}, fmt.Errorf("let the authority sign: %w", err)
+			return acme.Certificate{}, fmt.Errorf("finalize the ACME order: %w", err)
 		}
 	}
 	chains, err := o.GetCertificateChain(ctx, o.account, o.Certificate)

@@ -181,11 +181,11 @@ func explain(c *state.Certifier, err error) string {
 	problem, refused := refusal(err)
 	switch {
 	case !refused && errors.As(err, &slow) && slow.Timeout():
-		return fmt.Sprintf("the authority %s did not answer in time; check that the servers reach it", c.Directory)
+		return fmt.Sprintf("the CA %s did not answer in time; check that the servers reach it", c.Directory)
 	case !refused:
 		return err.Error()
 	}
-	text := "the authority refuses: " + problem.Detail
+	text := "the CA refuses: " + problem.Detail
 	for _, p := range problem.Subproblems {
 		text += "; " + strings.TrimSpace(p.Identifier.Value+" "+p.Detail)
 	}

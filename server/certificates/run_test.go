@@ -148,7 +148,7 @@ func TestRefusal(t *testing.T) {
 	r.deploy("shop", host)
 	r.lead()
 	r.obtained(host, 0)
-	c := r.failed("www.blocked.test", "the authority refuses: ")
+	c := r.failed("www.blocked.test", "the CA refuses: ")
 	for i, minutes := range []time.Duration{1, 10, 100, 24 * 60, 24 * 60} {
 		want := minutes * time.Minute
 		if wait := c.Next.Sub(r.now()); c.Failures != i+1 || wait > want || wait < want*3/4 {
@@ -285,7 +285,7 @@ func TestForeignAnswer(t *testing.T) {
 	r.deploy("shop", host)
 	r.foreign.Store(true)
 	r.lead()
-	c := r.failed(host, host+" leads to 127.0.0.1, where something else answers the authority, with status 404; "+
+	c := r.failed(host, host+" leads to 127.0.0.1, where something else answers the ACME challenge, with status 404; "+
 		"let "+host+" lead to 192.0.2.10")
 	if n := count.questions.Load(); n != 0 {
 		t.Errorf("the authority was asked %d times to check", n)

@@ -94,7 +94,7 @@ func (c *Console) terminal(w http.ResponseWriter, r *http.Request) {
 	}
 	text, err := json.Marshal(end)
 	if err != nil {
-		c.cfg.Log.Error("end of a shell not told", "err", err)
+		c.cfg.Log.Error("end of a shell not sent to the browser", "err", err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writeMax)

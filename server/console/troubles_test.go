@@ -108,7 +108,7 @@ func TestBuildsHaveTheirLogs(t *testing.T) {
 	s := newSite(t)
 	s.has(t, "apps/shop/builds", "RUN make: exit code 2", "/console/apps/shop/builds/B15", `<span class="is go">building`, "v14")
 	s.has(t, "apps/shop/builds/B15", `<span class="is bad">failed`, "cc -o shop main.c", "!cannot be read")
-	s.has(t, "apps/shop/builds/B14", "The log cannot be read: node node-3 is down", "!It has no lines")
+	s.has(t, "apps/shop/builds/B14", "The log cannot be read: node node-3 is down", "!The log is empty")
 }
 
 func TestTook(t *testing.T) {

@@ -32,7 +32,7 @@ func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Docum
 	release, _ := v.Release(origin.Release)
 	if release == nil || release.Build == "" {
 		return nil, pb.Error(api.Errorf(api.CodeConflict,
-			"app %s has no active release to copy; deploy it first: slipway deploy -a %s", origin.Name, origin.Name))
+			"app %s has no active release to clone; deploy it first: slipway deploy -a %s", origin.Name, origin.Name))
 	}
 	build, err := findBuild(v, origin, string(release.Build))
 	if err != nil {
@@ -50,7 +50,7 @@ func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Docum
 	if err != nil {
 		_, undone := s.propose(context.WithoutCancel(ctx), req, "undo", state.DeleteApp{App: app.Name})
 		if undone != nil {
-			s.cfg.Log.Warn("half a copy is left", "app", app.Name, "err", undone)
+			s.cfg.Log.Warn("incomplete clone not removed", "app", app.Name, "err", undone)
 		}
 		return nil, pb.Error(err)
 	}
@@ -98,14 +98,14 @@ func (s *Server) ExpireApp(ctx context.Context, r *pb.ExpireAppRequest) (*pb.Emp
 func (s *Server) expiry(v *state.View, seconds int64) (at time.Time, err error) {
 	if v.Format() < state.FormatCopies {
 		return at, api.Errorf(api.CodeConflict,
-			"the rack has format %d, and copies and ends of apps need format %d; finish the upgrade first: slipway rack upgrade",
+			"the rack has format %d, and clones and expiry of apps need format %d; finish the upgrade first: slipway rack upgrade",
 			v.Format(), state.FormatCopies)
 	}
 	if seconds == 0 {
 		return at, nil
 	}
 	if at = time.Unix(seconds, 0).UTC(); !at.After(s.cfg.Now()) {
-		return at, api.Errorf(api.CodeInvalid, "the app would end at %s, which is in the past", at.Format(time.RFC3339))
+		return at, api.Errorf(api.CodeInvalid, "the app would expire at %s, which is in the past", at.Format(time.RFC3339))
 	}
 	return at, nil
 }

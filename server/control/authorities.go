@@ -47,10 +47,10 @@ func (s *Server) RotateAuthority(ctx context.Context, r *pb.RotateAuthorityReque
 // rotation returns the command that adds the new authority.
 func (s *Server) rotation(v *state.View) (state.Command, error) {
 	if s.cfg.NewAuthority == nil {
-		return nil, api.Errorf(api.CodeUnavailable, "this server cannot create an authority")
+		return nil, api.Errorf(api.CodeUnavailable, "this server cannot create a rack CA")
 	}
 	if _, _, under := v.Replacing(); under {
-		return nil, api.Errorf(api.CodeConflict, "the rack's authority is being replaced already; see: slipway rack ca")
+		return nil, api.Errorf(api.CodeConflict, "the rack CA is being replaced already; see: slipway rack ca")
 	}
 	next, err := s.cfg.NewAuthority()
 	return state.PutAuthority{Authority: next}, err
@@ -67,7 +67,7 @@ func checkSkippable(v *state.View, leave []string) error {
 	for _, m := range leave {
 		if !waited[m] {
 			return api.Errorf(api.CodeConflict,
-				"the rack is not waiting for %.80q to replace its authority; see: slipway rack ca", m)
+				"the rack is not waiting for %.80q to replace its CA; see: slipway rack ca", m)
 		}
 		lost[m] = true
 	}

@@ -41,7 +41,7 @@ func (s *Server) scaleTargets(
 			continue
 		}
 		if f.latency {
-			out = append(out, fmt.Sprintf("answers 95 %% of its requests within %.4g ms, and is to do so within %.4g ms", f.total,
+			out = append(out, fmt.Sprintf("has a p95 latency of %.4g ms, and the target is %.4g ms", f.total,
 				f.target))
 			continue
 		}
@@ -71,7 +71,7 @@ func (s *Server) figures(ctx context.Context, v *state.View, key api.ServiceKey,
 	}
 	if t.Latency > 0 {
 		time, err := s.MetricValue(ctx, key.App, steps.LatencyQuery(key.Service))
-		out = append(out, figure{name: "the time of its requests", total: time, target: float64(t.Latency), latency: true,
+		out = append(out, figure{name: "its latency", total: time, target: float64(t.Latency), latency: true,
 			err: err})
 	}
 	if t.Queries != nil {

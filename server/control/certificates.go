@@ -45,7 +45,7 @@ func certificateWaiting(v *state.View, now time.Time) []api.Certificate {
 		c := api.Certificate{ID: host, Hosts: []string{host}, Automatic: true}
 		switch {
 		case !asks:
-			c.Problem = "the rack has no authority to request it from; set one: slipway certs authority set"
+			c.Problem = "the rack has no ACME CA to request it from; set one: slipway certs authority set"
 		case strings.HasPrefix(host, "*.") && certificates.ProviderOf(v, host) == nil:
 			c.Problem = certificates.WildcardProblem
 		}

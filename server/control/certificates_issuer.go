@@ -27,7 +27,7 @@ var acmeDirectories = map[string]string{
 const certifierMax = 64 << 10
 
 func errNoACMECA(code api.Code) error {
-	return api.Errorf(code, "the rack requests no certificates; set an authority with: slipway certs authority set")
+	return api.Errorf(code, "the rack requests no certificates; set an ACME CA with: slipway certs authority set")
 }
 
 // GetCertificateAuthority describes the authority that signs certificates for the domains of apps.
@@ -92,13 +92,13 @@ func (s *Server) certifier(v *state.View, a api.CertificateAuthority, key string
 	}
 	switch hasKey := secrets.BindingKey != ""; {
 	case a.KeyID != "" && !hasKey:
-		return record, api.Errorf(api.CodeInvalid, "key ID %s needs its key; the authority shows both", a.KeyID)
+		return record, api.Errorf(api.CodeInvalid, "key ID %s needs its key; the CA shows both", a.KeyID)
 	case a.KeyID == "" && hasKey:
-		return record, api.Errorf(api.CodeInvalid, "the key needs its key ID; the authority shows both")
+		return record, api.Errorf(api.CodeInvalid, "the key needs its key ID; the CA shows both")
 	}
 	if _, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(secrets.BindingKey, "=")); err != nil {
 		return record, api.Errorf(api.CodeInvalid,
-			"the key of key ID %s is not in base64url; copy it as the authority shows it", a.KeyID)
+			"the key of key ID %s is not in base64url; copy it as the CA shows it", a.KeyID)
 	}
 	return record, s.secrets.SealCertifier(&record, secrets)
 }
@@ -108,7 +108,7 @@ func checkACMECA(a *api.CertificateAuthority) error {
 	for _, text := range []string{a.Directory, a.Email, a.Roots, a.KeyID} {
 		if len(text) > certifierMax {
 			return api.Errorf(api.CodeExhausted,
-				"each value of an authority has up to %d bytes, not %d", certifierMax, len(text))
+				"each setting of the ACME CA has up to %d bytes, not %d", certifierMax, len(text))
 		}
 	}
 	if u, err := url.Parse(a.Directory); err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil {

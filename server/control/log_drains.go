@@ -141,7 +141,7 @@ func drainStatuses(answers []drainAnswer, name string) []api.DrainStatus {
 		case a.err != nil:
 			status.Problem = a.err.Error()
 		case !runs:
-			status.Problem = "the node has not started the drain yet"
+			status.Problem = "the node has not started the log drain yet"
 		default:
 			status.DrainCounts = counts
 		}
@@ -193,7 +193,7 @@ func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docum
 	}
 	if record.App != "" && record.Rack {
 		return nil, pb.Error(api.Errorf(api.CodeInvalid,
-			"the lines of the rack belong to no app; add another drain for them"))
+			"the logs of the rack belong to no app; add another log drain for them"))
 	}
 	if record.App != "" {
 		if _, err := s.findApp(ctx, v, r.GetApp()); err != nil {
@@ -220,12 +220,12 @@ func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docum
 func (s *Server) checkDrain(r *pb.PutDrainRequest, target *api.DrainTarget) error {
 	if v := s.cfg.Store.View(); v.Format() < state.FormatCertificates {
 		return api.Errorf(api.CodeConflict,
-			"the rack has format %d, and drains need format %d; finish the upgrade first: slipway rack upgrade",
+			"the rack has format %d, and log drains need format %d; finish the upgrade first: slipway rack upgrade",
 			v.Format(), state.FormatCertificates)
 	}
 	if n := len(r.GetTarget()); n > drainTargetMax {
 		return api.Errorf(api.CodeExhausted,
-			"the URL, headers and certificates of the drain have %d bytes, the limit is %d", n, drainTargetMax)
+			"the URL, headers and certificates of the log drain have %d bytes, the limit is %d", n, drainTargetMax)
 	}
 	if _, err := endpoint.Of(*target); err != nil {
 		return err
@@ -268,7 +268,7 @@ func (s *Server) RemoveDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Empty
 	for _, d := range allDrains(s.cfg.Store.View()) {
 		if d.Name == r.GetName() && d.Resource != "" {
 			return nil, pb.Error(api.Errorf(api.CodeConflict,
-				"drain %s comes from the resource %s in the manifest of %s; remove it there, and deploy the app",
+				"log drain %s comes from the resource %s in the manifest of %s; remove it there, and deploy the app",
 				d.Name, d.Resource, d.App))
 		}
 	}

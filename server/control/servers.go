@@ -70,7 +70,7 @@ func (s *Server) RotateJoinToken(ctx context.Context, r *pb.RotateJoinTokenReque
 	}
 	authority, ok := v.Authority()
 	if !ok {
-		return nil, pb.Error(api.Errorf(api.CodeUnavailable, "the rack has no authority yet; try again in a moment"))
+		return nil, pb.Error(api.Errorf(api.CodeUnavailable, "the rack has no CA yet; try again in a moment"))
 	}
 	name := "join-" + r.GetRole()
 	secret, hash := s.cfg.Callers.NewToken()

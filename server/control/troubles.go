@@ -85,7 +85,7 @@ func (s *Server) visibleTroubles(ctx context.Context, v *state.View, app api.App
 	list = slices.DeleteFunc(list, func(t api.Trouble) bool { return !s.cfg.Callers.Visible(ctx, t.App) })
 	for i := range list {
 		if t := &list[i]; t.Kind == api.TroubleDrain && !s.cfg.Callers.IsAdmin(ctx) {
-			t.Evidence, t.Next, t.Advice = nil, nil, "Ask an admin: only they can see the drains."
+			t.Evidence, t.Next, t.Advice = nil, nil, "Ask an admin: only they can see the log drains."
 		}
 	}
 	return list, err

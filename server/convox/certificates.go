@@ -31,7 +31,7 @@ func certificateRoutes() []route {
 			params: []param{
 				{name: "pub", in: inForm, required: true, most: pemMax, doc: "the certificate, in PEM"},
 				{name: "key", in: inForm, required: true, most: pemMax, doc: "its key, in PEM"},
-				{name: "chain", in: inForm, most: pemMax, doc: "the certificates of its authorities, in PEM"},
+				{name: "chain", in: inForm, most: pemMax, doc: "the CA certificates of its chain, in PEM"},
 			},
 			answer: shapes.Certificate{}, serve: func(c *call) error {
 				file := c.text("pub") + "\n" + c.text("chain") + "\n" + c.text("key")
@@ -48,7 +48,7 @@ func certificateRoutes() []route {
 			params: []param{
 				{name: "domains", in: inForm, required: true,
 					doc: "domains, with commas between them, which active releases must have"},
-				{name: "issuer", in: inForm, doc: "letsencrypt, if that is the authority of the rack"},
+				{name: "issuer", in: inForm, doc: "letsencrypt, if that is the ACME CA of the rack"},
 				{name: "duration", in: inForm, doc: "refused: set it in the manifest"},
 			},
 			answer: shapes.Certificate{}, serve: findCertificate,

@@ -16,15 +16,15 @@ const sinceDefault = 2 * time.Minute
 
 // logParams are the parameters of routes for logs.
 var logParams = []param{
-	{name: "Filter", in: inHeader, doc: "only lines that contain this text"},
-	{name: "Follow", in: inHeader, kind: kindBool, doc: "follow new lines; true by default"},
+	{name: "Filter", in: inHeader, doc: "only log lines that contain this text"},
+	{name: "Follow", in: inHeader, kind: kindBool, doc: "follow new log lines; true by default"},
 	{name: "Prefix", in: inHeader, kind: kindBool,
-		doc: "start lines with time and process, and include the rack's events for the app"},
+		doc: "start log lines with time and process, and include the rack's events for the app"},
 	{name: "Since", in: inHeader, kind: kindDuration, doc: "how far back to start; 2m by default"},
 	{name: "Previous", in: inHeader, kind: kindBool,
-		doc: "ignored: lines of processes that have ended are always included"},
+		doc: "ignored: logs of processes that have ended are always included"},
 	{name: "Maxlogrequests", in: inHeader, kind: kindNumber, doc: "ignored: there is no such limit"},
-	{name: "Tail", in: inHeader, kind: kindNumber, doc: "start with this many lines, however old unless Since is given"},
+	{name: "Tail", in: inHeader, kind: kindNumber, doc: "start with this many log lines, however old unless Since is given"},
 }
 
 // since returns the time from which the client wants log lines.

@@ -49,7 +49,7 @@ func (s *Server) ofRelease(r *api.Release) (list [][]byte) {
 	}
 	secrets, err := s.cfg.Secrets.Release(r)
 	if err != nil {
-		s.cfg.Log.Error("drains of app left out", "app", r.App, "err", err)
+		s.cfg.Log.Error("log drains of app left out", "app", r.App, "err", err)
 		return list
 	}
 	for _, d := range r.Drains {
@@ -95,7 +95,7 @@ func (s *Server) RackDrains(
 func (s *Server) ofDrain(r *state.LogDrain) [][]byte {
 	target, err := s.cfg.Secrets.Drain(r)
 	if err != nil {
-		s.cfg.Log.Error("drain left out", "drain", r.Name, "err", err)
+		s.cfg.Log.Error("log drain left out", "drain", r.Name, "err", err)
 		return nil
 	}
 	return [][]byte{pb.Marshal(api.DrainAssignment{

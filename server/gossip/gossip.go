@@ -110,7 +110,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		if err := g.list.UpdateNode(sendEvery); err != nil {
-			g.cfg.Log.Debug("news of this server not spread", "err", err)
+			g.cfg.Log.Debug("gossip about this server not sent", "err", err)
 		}
 	}
 }
@@ -140,7 +140,7 @@ type delegate struct{ gossip *Gossip }
 func (d delegate) NodeMeta(limit int) []byte {
 	about := d.gossip.cfg.Meta()
 	if len(about) > limit {
-		d.gossip.cfg.Log.Error("this server has too much to tell of itself", "bytes", len(about), "limit", limit)
+		d.gossip.cfg.Log.Error("the gossip metadata of this server is too large", "bytes", len(about), "limit", limit)
 		return nil
 	}
 	return about

@@ -63,7 +63,7 @@ func (k *Link) answer(g *bufferedConn) error {
 	}
 	var c failover.Claim
 	if err := json.Unmarshal([]byte(line), &c); err != nil {
-		return api.Errorf(api.CodeInvalid, "the claim is none: %w", err)
+		return api.Errorf(api.CodeInvalid, "the claim is not valid: %w", err)
 	}
 	k.mu.Lock()
 	agrees := k.claimHandler

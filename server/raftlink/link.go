@@ -192,7 +192,7 @@ func (k *Link) epochError(peer, epoch string) error {
 			k.epoch)
 	}
 	return api.Errorf(api.CodeDenied,
-		"server %s is of before the rack was recovered (epoch %s, here %s); empty its data directory and join it again", peer,
+		"server %s is from before the rack was recovered (epoch %s, here %s); empty its data directory and join it again", peer,
 		epoch, k.epoch)
 }
 

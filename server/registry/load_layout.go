@@ -35,7 +35,7 @@ func (l *loader) putLayout(ctx context.Context) ([]LoadedImage, error) {
 // putDescribed stores the manifest of a descriptor.
 func (l *loader) putDescribed(ctx context.Context, desc imagespec.Descriptor, depth int) (LoadedImage, error) {
 	if depth > depthMax {
-		return LoadedImage{}, api.Errorf(api.CodeInvalid, "lists of images lie more than %d deep in one another", depthMax)
+		return LoadedImage{}, api.Errorf(api.CodeInvalid, "image indexes are nested more than %d deep", depthMax)
 	}
 	if _, ok := l.digests[desc.Digest]; !ok {
 		return LoadedImage{}, api.Errorf(api.CodeInvalid, "the archive has no manifest %s", desc.Digest)

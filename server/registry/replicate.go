@@ -81,7 +81,7 @@ func (r *Registry) touchImage(ctx context.Context, repo string, d digest.Digest)
 // replicate stores the manifest last, because its presence means that the rest is here too.
 func (r *Registry) replicate(ctx context.Context, repo string, d digest.Digest, depth int) error {
 	if depth > depthMax {
-		return api.Errorf(api.CodeInvalid, "lists of images lie more than %d deep in one another", depthMax)
+		return api.Errorf(api.CodeInvalid, "image indexes are nested more than %d deep", depthMax)
 	}
 	manifest, err := r.anyManifest(ctx, repo, d)
 	if err != nil {

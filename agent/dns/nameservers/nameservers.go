@@ -59,7 +59,7 @@ type reply struct {
 // the first answer of any kind, or an error if no server answered.
 func (a *Forwarder) Forward(ctx context.Context, network string, servers []string, question []byte) ([]byte, error) {
 	if len(question) < headerSize {
-		return nil, errors.New("the question is no message of DNS")
+		return nil, errors.New("the query is not a DNS message")
 	}
 	if len(servers) == 0 {
 		return nil, errors.New("the machine has no name server")
@@ -186,7 +186,7 @@ func overTCP(conn net.Conn, question []byte) ([]byte, error) {
 		return nil, err
 	}
 	if len(answer) < headerSize {
-		return nil, errors.New("its answer is no message of DNS")
+		return nil, errors.New("its response is not a DNS message")
 	}
 	return answer, nil
 }

@@ -169,7 +169,7 @@ func (s CLI) appInfo(ctx context.Context, rack *client.Client, app api.AppName) 
 			"Troubles", strings.Join(info.Troubles.All(), ", "), "Locked", locked,
 			"Release", string(info.Release),
 			"Deployment", string(info.Deployment), "Created", s.Ago(info.Created),
-			"Copy of", string(info.Origin), "Exists", s.Until(info.Expires), "Paused", s.pausesText(info.Pauses),
+			"Clone of", string(info.Origin), "Exists", s.Until(info.Expires), "Paused", s.pausesText(info.Pauses),
 			"Logs", s.keptText(info.Logs))
 	})
 }
@@ -181,7 +181,7 @@ func (s CLI) keptText(k *api.LogsKept) string {
 	}
 	text := k.Size.String()
 	if !k.Since.IsZero() {
-		text += ", the oldest line is from " + s.Ago(k.Since)
+		text += ", the oldest log line is from " + s.Ago(k.Since)
 	}
 	if p := k.Policy; p != nil && p.Days > 0 {
 		text += fmt.Sprintf("; kept for %s, up to %s on each node", shell.Count(p.Days, "day"), p.Size)

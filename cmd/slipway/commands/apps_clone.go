@@ -19,17 +19,17 @@ import (
 func (s CLI) cloneCommand() *cobra.Command {
 	name, expires, data := "", "", false
 	c := s.NewCommand(shell.Command{
-		Use: "clone APP --name NEW", Names: shell.AppNames, Short: "Copy an app, for example to review a change",
+		Use: "clone APP --name NEW", Names: shell.AppNames, Short: "Clone an app, for example to review a change",
 		Args: shell.Between(1, 1),
 		Long: "Create an app with the environment, the scale and the active release of another one, and deploy it.\n" +
 			"Its databases are new and empty; --with-data copies the data into them. Its volumes start empty. Host\n" +
-			"names stay with the other app, and timers are suspended. With --expires, the rack deletes the copy when\n" +
+			"names stay with the other app, and timers are suspended. With --expires, the rack deletes the clone when\n" +
 			"its time is over.",
 		Example: "  slipway apps clone shop --name shop-pr-12 --expires 3d\n" +
 			"  slipway apps clone shop --name shop-test --with-data",
 		Run: func(ctx context.Context, args []string) error {
 			if err := api.CheckName("app", name); err != nil {
-				return shell.Usage("%w; name the copy with --name", err)
+				return shell.Usage("%w; name the clone with --name", err)
 			}
 			at, err := s.appEnd(expires)
 			if err != nil {
@@ -42,8 +42,8 @@ func (s CLI) cloneCommand() *cobra.Command {
 			return s.clone(ctx, rack, api.AppName(args[0]), api.AppName(name), at, data)
 		},
 	})
-	c.Flags().StringVar(&name, "name", "", "name of the copy")
-	c.Flags().StringVar(&expires, "expires", "", "delete the copy after this time: 3d, 12h (default: never)")
+	c.Flags().StringVar(&name, "name", "", "name of the clone")
+	c.Flags().StringVar(&expires, "expires", "", "delete the clone after this time: 3d, 12h (default: never)")
 	c.Flags().BoolVar(&data, "with-data", false, "copy the data of the databases")
 	return c
 }
@@ -53,12 +53,12 @@ func (s CLI) setAppCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "set NAME --expires TIME", Names: shell.AppNames, Short: "Set when the rack deletes an app",
 		Args: shell.Between(1, 1),
-		Long: "Set when the rack deletes an app, from now on. `never` removes the end. A locked app is not deleted\n" +
+		Long: "Set when the rack deletes an app, from now on. `never` removes the expiry. A locked app is not deleted\n" +
 			"before it is unlocked. You can bring a deleted app back for a day: slipway apps undelete.",
 		Example: "  slipway apps set shop-pr-12 --expires 7d\n  slipway apps set shop-pr-12 --expires never",
 		Run: func(ctx context.Context, args []string) error {
 			if expires == "" {
-				return shell.Usage("say when the app ends: --expires 3d, or --expires never")
+				return shell.Usage("say when the app expires: --expires 3d, or --expires never")
 			}
 			at, err := s.appEnd(expires)
 			if err != nil {
@@ -69,7 +69,7 @@ func (s CLI) setAppCommand() *cobra.Command {
 				return err
 			}
 			app := api.AppName(args[0])
-			if err := s.Step("Setting the end of "+args[0], func() (string, error) {
+			if err := s.Step("Setting the expiry of "+args[0], func() (string, error) {
 				return s.Until(at), rack.ExpireApp(ctx, app, at)
 			}); err != nil {
 				return err
@@ -97,7 +97,7 @@ func (s CLI) appEnd(text string) (time.Time, error) {
 // clone copies an app: first what it is, then its scale, and after the deployment its data.
 func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.AppName, at time.Time, data bool) error {
 	var build api.BuildInfo
-	err := s.Step("Copying "+string(origin)+" to "+string(app), func() (string, error) {
+	err := s.Step("Cloning "+string(origin)+" to "+string(app), func() (string, error) {
 		var err error
 		build, err = rack.CloneApp(ctx, origin, app, at)
 		return s.Until(at), err
@@ -132,7 +132,7 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.App
 			return err
 		}
 	}
-	s.NoteVolumes(ctx, rack, origin, "A copy does not get the files in volumes")
+	s.NoteVolumes(ctx, rack, origin, "A clone does not get the files in volumes")
 	return s.sayWhatStays(ctx, rack, services, app)
 }
 

@@ -24,7 +24,7 @@ func (s CLI) pauseAppCommand() *cobra.Command {
 		Long: "Keep new requests from the processes of an app, for example while its database is changed. They wait\n" +
 			"until you resume the app. Those that have waited for --wait get a maintenance page, with status 503.\n" +
 			"With --page or --message, all get your page at once; add --wait to let them wait first.\n\n" +
-			"Open requests continue, and so do redirects, certificates and the health checks of balancers. The pause\n" +
+			"Open requests continue, and so do redirects, certificates and the health checks of load balancers. The pause\n" +
 			"lasts until you end it, also through deployments and restarts.",
 		Example: "  slipway apps pause shop\n  slipway apps pause shop --service web --page sorry.html",
 		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {

@@ -21,7 +21,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 		Use: "certs", Short: "Manage the certificates for the domains of apps", Run: list,
 		Long: "List the certificates for the domains of apps, and the domains that have none, with what is in the\n" +
 			"way. The rack requests and renews a certificate for each domain in the manifest of an active release,\n" +
-			"if it has an authority: see `slipway certs authority set`. Keys are never shown.",
+			"if it has an ACME CA: see `slipway certs authority set`. Keys are never shown.",
 		Example: "  slipway certs\n  slipway certs authority set --email ops@example.com\n" +
 			"  slipway certs import www.example.com.pem",
 	})
@@ -42,7 +42,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 			Use: "renew ID...", Short: "Request certificates now", Args: shell.Between(1, -1),
 			Names: shell.CertificateNames, Example: "  slipway certs renew www.example.com",
 			Long: "Make the rack request certificates now, without waiting for the next attempt. The old ones stay in\n" +
-				"use until the new ones are there. Authorities limit how often they sign a certificate for a domain:\n" +
+				"use until the new ones are there. CAs limit how often they issue a certificate for a domain:\n" +
 				"Let's Encrypt does so 5 times a week.",
 			Run: s.renewCertificates,
 		}),
@@ -136,7 +136,7 @@ func (s CLI) importCertificateCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "import FILE [KEYFILE]", Short: "Import a certificate", Args: shell.Between(1, 2),
 		Long: "Import a certificate that somebody else has issued, with its key and the certificates of its\n" +
-			"authorities (the chain). They may be in one file or in several, in any order, in PEM or PKCS#12. The\n" +
+			"CAs (the chain). They may be in one file or in several, in any order, in PEM or PKCS#12. The\n" +
 			"password of an encrypted key is read from standard input; on a terminal, you are asked for it.\n\n" +
 			"The certificate replaces the imported one with the same host names. The rack does not renew it.",
 		Example: "  slipway certs import fullchain.pem privkey.pem\n  slipway certs import www.example.com.pfx < password",
@@ -148,7 +148,7 @@ func (s CLI) importCertificateCommand() *cobra.Command {
 			return s.importCertificate(ctx, args)
 		},
 	})
-	c.Flags().StringVar(&chain, "chain", "", "file with the certificates of the authorities")
+	c.Flags().StringVar(&chain, "chain", "", "file with the CA certificates (the chain)")
 	c.Flags().BoolVar(&id, "id", false, "print only the ID of the certificate")
 	c.ValidArgsFunction = nil // files
 	return c

@@ -12,8 +12,8 @@ import (
 
 func (s CLI) issuerCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "authority", Short: "Choose the authority that signs the certificates", Run: s.showIssuer,
-		Long: "Show the authority that the rack requests certificates from, for the domains of apps. It can be any\n" +
+		Use: "authority", Short: "Choose the ACME CA that issues the certificates", Run: s.showIssuer,
+		Long: "Show the CA that the rack requests certificates from, for the domains of apps. It can be any CA\n" +
 			"that speaks ACME, such as Let's Encrypt.",
 		Example: "  slipway certs authority\n  slipway certs authority set --email ops@example.com",
 	})
@@ -25,7 +25,7 @@ func (s CLI) issuerCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = s.Step("Removing the authority", func() (string, error) { return "", rack.RemoveCertificateAuthority(ctx) })
+			err = s.Step("Removing the ACME CA", func() (string, error) { return "", rack.RemoveCertificateAuthority(ctx) })
 			if err != nil {
 				return err
 			}
@@ -54,12 +54,12 @@ func (s CLI) setIssuerCommand() *cobra.Command {
 	var given api.CertificateAuthority
 	var roots string
 	c := s.NewCommand(shell.Command{
-		Use: "set", Short: "Request certificates from an authority",
-		Long: "Request a certificate from an authority for each domain of an app, and renew it in time. Without\n" +
-			"--directory, the authority is Let's Encrypt. You accept the terms of service of the authority. It sends\n" +
+		Use: "set", Short: "Request certificates from an ACME CA",
+		Long: "Request a certificate from an ACME CA for each domain of an app, and renew it in time. Without\n" +
+			"--directory, the CA is Let's Encrypt. You accept the terms of service of the CA. It sends\n" +
 			"messages about your account to the e-mail address. Options that you leave out keep their values as long\n" +
 			"as the directory stays the same.\n\n" +
-			"Some authorities accept only customers. They show you a key ID and a key. The key is read from standard\n" +
+			"Some CAs need an external account binding, with a key ID and a key. The key is read from standard\n" +
 			"input; on a terminal, you are asked for it.",
 		Example: "  slipway certs authority set --email ops@example.com\n" +
 			"  slipway certs authority set --directory staging\n" +
@@ -67,9 +67,9 @@ func (s CLI) setIssuerCommand() *cobra.Command {
 	})
 	flags := c.Flags()
 	flags.StringVar(&given.Directory, "directory", "", "URL of the ACME directory; Let's Encrypt: production, staging")
-	flags.StringVar(&given.Email, "email", "", "address for messages of the authority")
+	flags.StringVar(&given.Email, "email", "", "e-mail address for notices from the CA")
 	flags.StringVar(&roots, "roots", "", "file with the root certificates for the connection to the directory")
-	flags.StringVar(&given.KeyID, "key-id", "", "ID of your key, if the authority requires one")
+	flags.StringVar(&given.KeyID, "key-id", "", "key ID for external account binding, if the CA requires it")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if roots != "" {
 			text, err := os.ReadFile(roots)
@@ -115,7 +115,7 @@ func (s CLI) setIssuer(
 	if changed("key-id") {
 		next.KeyID = given.KeyID
 	}
-	err = s.Step("Setting the authority", func() (string, error) {
+	err = s.Step("Setting the ACME CA", func() (string, error) {
 		next, err = rack.SetCertificateAuthority(ctx, next, key)
 		return next.Directory, err
 	})
@@ -123,7 +123,7 @@ func (s CLI) setIssuer(
 		return err
 	}
 	if old.Directory != "" && old.Directory != next.Directory {
-		s.Say("The rack replaces the certificates of the old authority; see: slipway certs")
+		s.Say("The rack replaces the certificates of the old CA; see: slipway certs")
 	}
 	return s.Print(next, shell.Nothing)
 }

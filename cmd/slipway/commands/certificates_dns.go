@@ -19,8 +19,8 @@ func (s CLI) dnsCommand() *cobra.Command {
 	list := func(ctx context.Context, _ []string) error { return s.listProviders(ctx) }
 	c := s.NewCommand(shell.Command{
 		Use: "dns", Short: "Name DNS providers, for certificates with wildcards", Run: list,
-		Long: "List the DNS providers of the rack. Before an authority signs a certificate for a wildcard such as\n" +
-			"*.example.com, it wants to see a certain DNS record. The rack adds it and removes it again.",
+		Long: "List the DNS providers of the rack. Before a CA issues a certificate for a wildcard such as\n" +
+			"*.example.com, it checks a DNS record (dns-01). The rack adds it and removes it again.",
 		Example: "  slipway certs dns\n  slipway certs dns set cloudflare cloudflare.env",
 	})
 	c.AddCommand(

@@ -167,7 +167,7 @@ func (s CLI) printFailure(w io.Writer, f *api.Failure) {
 		line("state", f.State.String())
 	}
 	if f.OOM {
-		line("memory", "the kernel ended it: it used more than its limit")
+		line("memory", "the kernel killed it (OOM): it used more than its limit")
 	}
 	if f.Probe != nil || len(f.Sockets) > 0 {
 		line("listening", cmp.Or(strings.Join(f.Sockets, ", "), "on nothing"))

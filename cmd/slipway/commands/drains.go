@@ -16,29 +16,29 @@ import (
 
 func (s CLI) drainsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "drains", Short: "Send the lines of apps to other services", Run: s.listDrains,
-		Long: "List the drains, which send the lines of apps to a syslog server or a log service. If the target is\n" +
-			"away, the lines wait on the nodes. Passwords and tokens are never shown.",
+		Use: "drains", Short: "Send the logs of apps to other services", Run: s.listDrains,
+		Long: "List the log drains, which send the logs of apps to a syslog server or a log service. If the target is\n" +
+			"unreachable, the logs wait on the nodes. Passwords and tokens are never shown.",
 		Example: "  slipway drains add syslog+tls://logs.example.com:6514\n  slipway drains\n" +
 			"  slipway drains test logs-example-com",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List drains", Run: s.listDrains, Example: "  slipway drains list --json",
-			Long: "List the drains. The columns say what they have sent since the agents of the nodes started, what\n" +
+			Use: "list", Short: "List log drains", Run: s.listDrains, Example: "  slipway drains list --json",
+			Long: "List the log drains. The columns say what they have sent since the agents of the nodes started, what\n" +
 				"waits to be sent, and what the target will never get. If the nodes differ, those with a problem have\n" +
-				"lines of their own.",
+				"rows of their own.",
 		}),
 		s.addDrainCommand(),
 		s.NewCommand(shell.Command{
-			Use: "remove NAME", Aliases: []string{"delete"}, Short: "Remove a drain", Args: shell.Between(1, 1),
+			Use: "remove NAME", Aliases: []string{"delete"}, Short: "Remove a log drain", Args: shell.Between(1, 1),
 			Names: shell.DrainNames, Example: "  slipway drains remove logs-example-com",
-			Long: "Remove a drain. Lines that wait for it are not sent any more.", Run: s.removeDrain,
+			Long: "Remove a log drain. Log lines that wait for it are not sent any more.", Run: s.removeDrain,
 		}),
 		s.NewCommand(shell.Command{
-			Use: "test NAME", Short: "Send one line from every node", Args: shell.Between(1, 1),
+			Use: "test NAME", Short: "Send one log line from every node", Args: shell.Between(1, 1),
 			Names: shell.DrainNames, Example: "  slipway drains test logs-example-com",
-			Long: "Make every node send one line to the target of a drain, and say what is in the way. A syslog server\n" +
+			Long: "Make every node send one log line to the target of a log drain, and report any error. A syslog server\n" +
 				"does not confirm what it gets, so look there for the line.",
 			Run: s.testDrain,
 		}),
@@ -51,10 +51,10 @@ func (s CLI) addDrainCommand() *cobra.Command {
 	var headers []string
 	var own bool
 	c := s.NewCommand(shell.Command{
-		Use: "add URL", Short: "Add or replace a drain", Args: shell.Between(1, 1),
-		Long: "Send the lines of all apps to a target, or those of one app with -a. The URL is one of:\n\n" +
+		Use: "add URL", Short: "Add or replace a log drain", Args: shell.Between(1, 1),
+		Long: "Send the logs of all apps to a target, or those of one app with -a. The URL is one of:\n\n" +
 			"  syslog+tls://HOST:PORT   syslog (RFC 5424) over TLS, also syslog+tcp and syslog+udp\n" +
-			"  https://HOST/PATH        lines as JSON, or in the format that ?format= names:\n" +
+			"  https://HOST/PATH        log lines as JSON, or in the format that ?format= names:\n" +
 			"                           loki, datadog, elasticsearch or otlp (OpenTelemetry)\n" +
 			"  cloudwatch:///GROUP?region=REGION&access-key=AK\n" +
 			"                           CloudWatch Logs of AWS, with --header Secret-Key < secret\n" +
@@ -63,7 +63,7 @@ func (s CLI) addDrainCommand() *cobra.Command {
 			"The format is known without ?format= if the path is the usual one of the service. For a URL that\n" +
 			"contains a password, write - and pass it on standard input. A header without a value is read from\n" +
 			"there too.\n\n" +
-			"A drain with the same name is replaced, and the new one continues where it was.",
+			"A log drain with the same name is replaced, and the new one continues where it was.",
 		Example: "  slipway drains add syslog+tls://logs.example.com:6514 -a shop\n" +
 			"  slipway drains add https://http-intake.logs.datadoghq.com/api/v2/logs --header DD-API-KEY < key\n" +
 			"  slipway drains add https://loki.example.com/loki/api/v1/push --name loki",
@@ -71,17 +71,17 @@ func (s CLI) addDrainCommand() *cobra.Command {
 			return s.addDrain(ctx, args[0], name, headers, roots, own)
 		},
 	})
-	c.Flags().StringVar(&name, "name", "", "name of the drain (default: from the host)")
+	c.Flags().StringVar(&name, "name", "", "name of the log drain (default: from the host)")
 	c.Flags().StringArrayVar(&headers, "header", nil, "header of the requests, as \"Name: value\"; may be repeated")
 	c.Flags().BoolVar(&own, "rack-lines", false, "also send what the servers, agents and routers of the rack log")
-	c.Flags().StringVar(&roots, "ca", "", "file with the certificates, in PEM, that the target's own is checked with")
+	c.Flags().StringVar(&roots, "ca", "", "file with the CA certificates, in PEM, that verify the target")
 	c.ValidArgsFunction = cobra.NoFileCompletions
 	return c
 }
 
 func (s CLI) addDrain(ctx context.Context, url, name string, headers []string, roots string, own bool) error {
 	if own && s.AppFlag != "" {
-		return shell.Usage("use either --rack-lines or -a: the lines of the rack belong to no app")
+		return shell.Usage("use either --rack-lines or -a: the logs of the rack belong to no app")
 	}
 	target, err := s.readDrainTarget(ctx, url, headers)
 	if err != nil {
@@ -102,7 +102,7 @@ func (s CLI) addDrain(ctx context.Context, url, name string, headers []string, r
 		return err
 	}
 	var d api.Drain
-	err = s.Step("Adding drain to "+shell.OneLine(endpoint.Public(target)), func() (string, error) {
+	err = s.Step("Adding log drain to "+shell.OneLine(endpoint.Public(target)), func() (string, error) {
 		if own {
 			d, err = rack.PutRackDrain(ctx, name, target)
 		} else {
@@ -202,7 +202,7 @@ func (s CLI) removeDrain(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	err = s.Step("Removing drain "+shell.OneLine(args[0]), func() (string, error) {
+	err = s.Step("Removing log drain "+shell.OneLine(args[0]), func() (string, error) {
 		return "", rack.RemoveDrain(ctx, args[0])
 	})
 	if err != nil {

@@ -34,7 +34,7 @@ func (s CLI) loginCommand() *cobra.Command {
 		},
 	})
 	c.Flags().StringVar(&name, "name", "", "name for the rack on this machine (default: its own name)")
-	c.Flags().StringVar(&ca, "ca", "", "file with the certificate of the rack's authority")
+	c.Flags().StringVar(&ca, "ca", "", "file with the certificate of the rack CA")
 	c.Flags().StringVar(&token, "token", "", "the token, instead of standard input")
 	return c
 }

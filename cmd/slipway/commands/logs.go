@@ -33,7 +33,7 @@ func (s CLI) logsCommand() *cobra.Command {
 	c = s.NewCommand(shell.Command{
 		Use: "logs", Short: "Print, search and follow the logs of an app",
 		Long: "Print the recent log lines of an app, and follow new ones, also those of processes that start later.\n" +
-			"With --filter, print only lines that contain a text. The nodes search for it, also in the lines of\n" +
+			"With --filter, print only log lines that contain a text. The nodes search for it, also in the logs of\n" +
 			"processes that are gone.\n\n" +
 			"--since and --until take how long ago (10m, 3d), a date or a time in UTC (\"2026-01-31 14:30\", 14:30,\n" +
 			"yesterday). Control characters are removed unless you use --raw.",
@@ -66,17 +66,17 @@ func (s CLI) logsCommand() *cobra.Command {
 	c.Flags().StringVarP((*string)(&q.Service), "service", "s", "", "only this service")
 	c.Flags().StringVar((*string)(&q.Process), "process", "", "only this process")
 	c.Flags().StringVar(&f.release, "release", "", "only processes of this release")
-	c.Flags().StringVar(&q.Filter, "filter", "", "only lines that contain this text")
+	c.Flags().StringVar(&q.Filter, "filter", "", "only log lines that contain this text")
 	c.Flags().BoolVarP(&q.Regexp, "regexp", "E", false, "--filter is a regular expression")
 	c.Flags().BoolVarP(&q.IgnoreCase, "ignore-case", "i", false, "--filter matches capital and small letters")
-	c.Flags().IntVarP(&q.Near, "context", "C", 0, "also print this many lines before and after each match")
+	c.Flags().IntVarP(&q.Near, "context", "C", 0, "also print this many log lines before and after each match")
 	c.Flags().StringVar(&f.since, "since", f.since, "where to start, such as 10m or 2026-01-31; 0 means the beginning")
-	c.Flags().StringVar(&f.until, "until", "", "where to end; without it, follow new lines")
-	c.Flags().IntVarP(&f.last, "last", "n", 0, "start with this many lines, however old")
-	c.Flags().BoolVarP(&q.Follow, "follow", "f", q.Follow, "follow new lines")
-	c.Flags().BoolVar(&f.noFollow, "no-follow", false, "do not follow new lines")
+	c.Flags().StringVar(&f.until, "until", "", "where to end; without it, follow new log lines")
+	c.Flags().IntVarP(&f.last, "last", "n", 0, "start with this many log lines, however old")
+	c.Flags().BoolVarP(&q.Follow, "follow", "f", q.Follow, "follow new log lines")
+	c.Flags().BoolVar(&f.noFollow, "no-follow", false, "do not follow new log lines")
 	c.Flags().BoolVar(&q.Previous, "previous", q.Previous, "include processes that have ended")
-	c.Flags().BoolVar(&f.raw, "raw", false, "print lines exactly as the processes wrote them")
+	c.Flags().BoolVar(&f.raw, "raw", false, "print log lines exactly as the processes wrote them")
 	// What grep, docker and kubectl call these flags.
 	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return pflag.NormalizedName(cmp.Or(map[string]string{"grep": "filter", "tail": "last"}[name], name))
@@ -138,7 +138,7 @@ func (s CLI) showLogs(ctx context.Context, rack *client.Client, f *logFlags) err
 }
 
 // errHasLines stops reading logs as soon as there is a line.
-var errHasLines = errors.New("there are lines")
+var errHasLines = errors.New("there are log lines")
 
 // printNoLines says how to get older lines, if there are none since q.Since.
 func (s CLI) printNoLines(ctx context.Context, rack *client.Client, q api.LogQuery) error {

@@ -18,8 +18,8 @@ const rotateEvery = time.Second
 
 func (s CLI) caCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "ca", Short: "List the rack's certificate authorities", Example: "  slipway rack ca\n  slipway rack ca --json",
-		Long: "List the certificate authorities that the machines of the rack trust. During a replacement, this\n" +
+		Use: "ca", Short: "List the rack CAs", Example: "  slipway rack ca\n  slipway rack ca --json",
+		Long: "List the CAs that the machines of the rack trust. During a replacement, this\n" +
 			"shows the old and the new one, and the machines that the next stage waits for.",
 		Run: func(ctx context.Context, _ []string) error {
 			rack, err := s.Connect(ctx)
@@ -40,16 +40,16 @@ func (s CLI) caCommand() *cobra.Command {
 func (s CLI) rotateCommand() *cobra.Command {
 	var wait, force bool
 	c := s.NewCommand(shell.Command{
-		Use: "rotate", Short: "Replace the rack's certificate authority",
+		Use: "rotate", Short: "Replace the rack CA",
 		Example: "  slipway rack ca rotate --wait --reason \"yearly\"\n  slipway rack ca rotate --force",
-		Long: "Replace the authority that signs the certificates of machines. The rack keeps running. First all\n" +
-			"machines learn to trust the new authority, then they get certificates from it, then the old one is\n" +
+		Long: "Replace the CA that signs the certificates of machines. The rack keeps running. First all\n" +
+			"machines learn to trust the new CA, then they get certificates from it, then the old one is\n" +
 			"removed.\n" +
 			"The rack waits for machines that are off. --force continues without them and lists them; they have\n" +
 			"to join again. The old join tokens stop working; create new ones with: slipway rack join-token.",
 		Run: func(ctx context.Context, _ []string) error { return s.rotate(ctx, wait, force) },
 	})
-	c.Flags().BoolVar(&wait, "wait", false, "wait until the old authority is removed")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the old CA is removed")
 	c.Flags().BoolVar(&force, "force", false, "continue without the machines that the replacement waits for")
 	return c
 }
@@ -63,7 +63,7 @@ func (s CLI) rotate(ctx context.Context, wait, force bool) error {
 	if err != nil {
 		return err
 	}
-	what, leave := "Adding a new authority", []string(nil)
+	what, leave := "Adding a new rack CA", []string(nil)
 	if force {
 		if leave, err = s.machinesToSkip(ctx, rack); err != nil {
 			return err
@@ -142,9 +142,9 @@ func rotationStatus(all []api.Authority) string {
 	for _, a := range all {
 		switch {
 		case a.Stage == api.AuthorityAdded && len(behind) > 0:
-			return fmt.Sprintf("waiting until all machines trust the new authority: %s", behindText(behind))
+			return fmt.Sprintf("waiting until all machines trust the new CA: %s", behindText(behind))
 		case a.Stage == api.AuthorityLeaving && len(behind) > 0:
-			return fmt.Sprintf("waiting until all machines have a certificate from the new authority: %s", behindText(behind))
+			return fmt.Sprintf("waiting until all machines have a certificate from the new CA: %s", behindText(behind))
 		}
 	}
 	return "waiting for the last stage to end"

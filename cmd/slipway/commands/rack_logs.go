@@ -21,7 +21,7 @@ func (s CLI) rackLogsCommand() *cobra.Command {
 		Use: "logs", Short: "Print and follow the events of the rack, and what it logs",
 		Long: "Print the recent events of the rack, and follow new ones: who did what and why, and what the rack\n" +
 			"did. Admins also see what the servers, agents and routers log. For the output of apps, use: slipway logs\n\n" +
-			"With --json, there are only events, or only lines with --lines.",
+			"With --json, there are only events, or only log lines with --lines.",
 		Example: "  slipway rack logs\n  slipway rack logs --since 30m --no-follow\n  slipway rack logs --lines --filter level=ERROR",
 		Run: func(ctx context.Context, _ []string) error {
 			switch {
@@ -34,7 +34,7 @@ func (s CLI) rackLogsCommand() *cobra.Command {
 				filter, only)
 		},
 	})
-	c.Flags().StringVar(&filter, "filter", "", "only lines that contain this text")
+	c.Flags().StringVar(&filter, "filter", "", "only log lines that contain this text")
 	c.Flags().BoolVar(&only, "lines", false, "only what the servers, agents and routers log, no events")
 	c.Flags().DurationVar(&since, "since", since, "how far back to start")
 	c.Flags().BoolVarP(&follow, "follow", "f", follow, "follow new events")

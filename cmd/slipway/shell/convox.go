@@ -84,7 +84,7 @@ func UnsupportedCommands() map[string]string {
 	return map[string]string{
 		"certs generate":      "the rack requests a certificate for each domain in a manifest; see: slipway certs",
 		"ssl":                 "to choose the certificate of a service, use: slipway certs use ID SERVICE",
-		"letsencrypt":         "choose the authority for certificates with: slipway certs authority set",
+		"letsencrypt":         "choose the ACME CA with: slipway certs authority set",
 		"update":              packages,
 		"api":                 "the API is on the HTTPS port of the rack; GET /openapi.json describes it",
 		"config":              "config files belong in the manifest (configs); ${NAME} inserts a value of the environment",

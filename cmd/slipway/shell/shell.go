@@ -60,7 +60,7 @@ func (s *Shell) Close() {
 	}
 	_ = s.Rack.Close() // all results have been printed
 	if err := s.saveAuthority(); err != nil {
-		fmt.Fprintf(s.Err, "WARNING: the rack has a new authority, but it could not be saved: %s\n", Clean(err.Error()))
+		fmt.Fprintf(s.Err, "WARNING: the rack has a new CA, but it could not be saved: %s\n", Clean(err.Error()))
 	}
 }
 

@@ -141,7 +141,7 @@ func (c *contents) chain(leaf *x509.Certificate, now time.Time) ([]*x509.Certifi
 		switch {
 		case next == nil && (last == leaf || c.unreached(chain)):
 			return nil, api.Errorf(api.CodeInvalid,
-				"the certificate of %s is missing, which issued that of %s; add it: it is in the “full chain” of the authority",
+				"the certificate of %s is missing, which issued that of %s; add it: it is in the “full chain” from the CA",
 				authority(last), name(last))
 		case next == nil || isRoot(next):
 			return chain, nil

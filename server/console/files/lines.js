@@ -38,12 +38,12 @@ export function addLines({ html, dropped }) {
 		fresh++;
 		if (row.className === "stderr") errors++;
 	}
-	if (dropped) waiting.push(Object.assign(document.createElement("li"), { className: "system", textContent: `${dropped} lines came too fast to show` }));
+	if (dropped) waiting.push(Object.assign(document.createElement("li"), { className: "system", textContent: `${dropped} log lines came too fast to show` }));
 	if (!waiting.length) return;
 	for (const row of waiting.splice(0, waiting.length - max)) keys.delete(row.dataset.key);
 	if (follows) return put();
 	more.hidden = false;
-	more.firstElementChild.textContent = `${waiting.length} new lines`;
+	more.firstElementChild.textContent = `${waiting.length} new log lines`;
 }
 
 if (list) {
@@ -52,7 +52,7 @@ if (list) {
 	follows = document.body.dataset.known && !new URLSearchParams(location.search).has("until");
 	if (follows) toEnd();
 	setInterval(() => { // a screen reader says how many lines there are, not each of them
-		if (fresh) document.getElementById("say").textContent = `${fresh} new lines${errors ? `, ${errors} of them errors` : ""}`;
+		if (fresh) document.getElementById("say").textContent = `${fresh} new log lines${errors ? `, ${errors} of them errors` : ""}`;
 		fresh = errors = 0;
 	}, 5000);
 }

@@ -40,7 +40,7 @@ func OneLine(text string) string { return strings.ReplaceAll(strings.TrimSpace(t
 func LineText(l *api.LogLine, prefix bool) string {
 	text := l.Text
 	if l.Dropped > 0 {
-		text = fmt.Sprintf("(%d lines were lost: the reader was too slow)\n%s", l.Dropped, text)
+		text = fmt.Sprintf("(%d log lines were lost: the reader was too slow)\n%s", l.Dropped, text)
 	}
 	if !prefix {
 		return text + "\n"

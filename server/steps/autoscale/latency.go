@@ -57,5 +57,5 @@ func (p *pace) need(now time.Time, copies int, f Metric) int {
 
 // times says how long requests take.
 func (m *Metric) times() string {
-	return fmt.Sprintf("95 %% of requests take up to %s, and are to take %s", m.number(m.Total), m.number(m.Target))
+	return fmt.Sprintf("p95 latency is %s, and the target is %s", m.number(m.Total), m.number(m.Target))
 }

@@ -49,7 +49,7 @@ func TestSlowRequestsGetCopies(t *testing.T) {
 	if got, _ := queueing(800, end); got > 275 || most > 16 || changes > 6 {
 		t.Errorf("%d copies, at most %d, need %.0f ms after %d changes: %s", end, most, got, changes, why)
 	}
-	if why != "95 % of requests take up to 100 ms, and are to take 250 ms, and not more in the last 5 minutes" {
+	if why != "p95 latency is 100 ms, and the target is 250 ms, and not more in the last 5 minutes" {
 		t.Errorf("%q", why)
 	}
 	end, _, _, why = busy(3, 2, func(at time.Duration, copies int) (float64, float64) {

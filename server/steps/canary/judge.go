@@ -116,7 +116,7 @@ func worse(r api.Canary, fresh, old api.CanaryTally, times bool) string {
 	limit := max(was+was*time.Duration(r.Latency)/100, was+latencyMin)
 	if slow := float64(above(fresh, limit)) / float64(count(fresh)); is > limit &&
 		differs(slow, count(fresh), slowest, count(old)) {
-		return fmt.Sprintf("the p90 of the time of requests is %s with the new release, and %s with the old one", is, was)
+		return fmt.Sprintf("the p90 latency is %s with the new release, and %s with the old one", is, was)
 	}
 	return ""
 }

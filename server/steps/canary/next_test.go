@@ -54,7 +54,7 @@ func TestNext(t *testing.T) {
 		"a hiccup at the start":               {during(time.Second, tally(4, 4, ms), tally(100, 0, ms)), "hold", ""},
 		"it may be chance":                    {during(time.Minute, tally(100, 6, ms), tally(1000, 30, ms)), "hold", ""},
 		"slow, but it has just started":       {during(time.Minute, tally(1000, 0, 900*ms), tally(9000, 0, 100*ms)), "hold", ""},
-		"slow":                                {during(10*time.Minute, tally(1000, 0, 900*ms), tally(9000, 0, 100*ms)), "worse", "p90 of the time of requests is 900ms with the new release, and 100ms"},
+		"slow":                                {during(10*time.Minute, tally(1000, 0, 900*ms), tally(9000, 0, 100*ms)), "worse", "p90 latency is 900ms with the new release, and 100ms"},
 		"slower than anybody notices":         {during(10*time.Minute, tally(1000, 0, 3*ms), tally(9000, 0, ms)), "go on", ""},
 		"errors that no router can count":     {during(10*time.Minute, api.CanaryTally{Requests: 400, Errors: math.MaxUint64}, tally(400, 400, ms)), "go on", ""},
 		"a limit that is not a number":        {change(during(10*time.Minute, tally(1000, 500, ms), tally(9000, 0, ms)), func(s *Situation) { s.Rule.Errors = math.NaN() }), "worse", "50.0 %"},

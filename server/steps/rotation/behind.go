@@ -50,11 +50,11 @@ func whyBehind(v *state.View, m api.Laggard, comes *state.Authority) string {
 	h, told := v.Holding(m.Machine)
 	switch {
 	case !told:
-		return "has not told yet whom it trusts" + m.Why
+		return "has not reported yet which CAs it trusts" + m.Why
 	case !slices.Contains(h.Trusts, comes.Fingerprint):
-		return "does not trust the new authority yet" + m.Why
+		return "does not trust the new CA yet" + m.Why
 	case comes.Active && h.Issuer != comes.Fingerprint:
-		return "has a certificate of the old authority" + m.Why
+		return "has a certificate from the old CA" + m.Why
 	}
 	return ""
 }

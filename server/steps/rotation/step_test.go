@@ -118,7 +118,7 @@ func TestLeftBehind(t *testing.T) {
 	r.holds("server/s1", "new", "new", "old")
 	r.holds("node/n1", "new", "new", "old")
 	r.now = r.now.Add(Overlap)
-	r.expectCommand(state.RemoveAuthority{Fingerprint: "old", Left: []string{"node/n2 (node-n2): has not told yet whom it trusts; it is down"}})
+	r.expectCommand(state.RemoveAuthority{Fingerprint: "old", Left: []string{"node/n2 (node-n2): has not reported yet which CAs it trusts; it is down"}})
 }
 
 // TestRemovedNode: a replacement does not wait for a node that was removed from the rack.
