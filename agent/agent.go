@@ -76,7 +76,7 @@ type Config struct {
 	// the map.
 	Names func(map[string][]netip.AddrPort)
 	// Peers receives the other nodes of the rack, and is retried when it fails. Servers receives the addresses of the
-	// servers, and Drains where the lines of apps are sent. All may be nil.
+	// servers, and Drains where the logs of apps are sent. All may be nil.
 	Peers   func(ctx context.Context, peers []*pb.Peer) error
 	Servers func(*pb.Servers)
 	Drains  func(*pb.Drains)

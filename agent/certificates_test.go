@@ -18,7 +18,7 @@ import (
 	"slipway/e2e/virtual"
 )
 
-// shop is a table with one app and certificates from another authority.
+// shop is a table with one app and certificates from another CA.
 func shop(version uint64, list ...api.CertificateVersion) []byte {
 	web := api.ServiceKey{App: "shop", Service: "web"}
 	return pb.Marshal(api.RouteTable{Version: version, Certificates: list, Routes: []api.Route{
@@ -75,7 +75,7 @@ func TestTheRouterGetsEachVersionOfACertificateOnce(t *testing.T) {
 	})
 }
 
-// TestDomainsHaveACertificateAtAnyTime: the one from another authority if there is one, and else the rack's own.
+// TestDomainsHaveACertificateAtAnyTime: the one from another CA if there is one, and else the rack's own.
 func TestDomainsHaveACertificateAtAnyTime(t *testing.T) {
 	dir := t.TempDir()
 	r, stopRouter := serveRouter(t, router.Config{

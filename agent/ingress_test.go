@@ -46,11 +46,11 @@ type signer struct {
 	away   atomic.Bool
 	hang   atomic.Bool
 	signed atomic.Int64
-	// refusal is the code for requests of a certificate that the rack got from another authority.
+	// refusal is the code for requests of a certificate that the rack got from another CA.
 	refusal atomic.Uint32
 }
 
-// Invoke implements grpc.ClientConnInterface for requests of certificates. Those from another authority name it.
+// Invoke implements grpc.ClientConnInterface for requests of certificates. Those from another CA name it.
 func (s *signer) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
 	var hosts []string
 	var authority pkix.Name

@@ -22,7 +22,7 @@ type App struct {
 	NextRelease int `json:"next_release"`
 	// Pauses keep new requests from the app or some of its services, one for each.
 	Pauses *Pauses `json:"pauses,omitempty" since:"6"`
-	// Origin is the app that this one is a copy of; "" if it is none. Copies leave host names and ports to other apps,
+	// Origin is the app that this one is a clone of; "" if it is none. Clones leave host names and ports to other apps,
 	// and their timers start suspended.
 	Origin AppName `json:"origin,omitempty" since:"9"`
 	// Expires is when the rack deletes the app; zero for never.
@@ -164,9 +164,9 @@ type Release struct {
 	// ServiceDigests are keyed digests of the part of Sealed that each service gets: equal digests mean equal
 	// environments and commands. Releases from before format 3 have none.
 	ServiceDigests map[ServiceName]string `json:"service_digests,omitzero" since:"3"`
-	// Logs is how long the lines of the app are kept while the release is active; nil for the default.
+	// Logs is how long the logs of the app are kept while the release is active; nil for the default.
 	Logs *LogPolicy `json:"logs,omitempty" since:"6"`
-	// Drains send the lines of the app elsewhere while the release is active. Their targets are in ReleaseSecrets.
+	// Drains send the logs of the app elsewhere while the release is active. Their targets are in ReleaseSecrets.
 	Drains []ReleaseDrain `json:"drains,omitempty" since:"6"`
 	// Managed are the resources that AWS holds: the options of each one, with its type as "type".
 	Managed map[ResourceName]map[string]string `json:"managed,omitempty" since:"8"`
@@ -185,7 +185,7 @@ type ReleaseSecrets struct {
 	Timers map[TimerName][]string `json:"timers,omitempty"`
 	// Configs holds the contents of the files that services get as configs, by config ID.
 	Configs map[string]string `json:"configs,omitempty"`
-	// Drains holds the targets of the drains.
+	// Drains holds the targets of the log drains.
 	Drains map[ResourceName]DrainTarget `json:"drains,omitempty"`
 }
 

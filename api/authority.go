@@ -2,10 +2,10 @@ package api
 
 import "time"
 
-// AuthorityStage is the stage of a certificate authority of the rack.
+// AuthorityStage is the stage of a CA of the rack.
 type AuthorityStage string
 
-// The stages of an authority, in order.
+// The stages of a CA, in order.
 const (
 	// AuthorityAdded is trusted, but does not sign yet.
 	AuthorityAdded AuthorityStage = "added"
@@ -15,7 +15,7 @@ const (
 	AuthorityLeaving AuthorityStage = "leaving"
 )
 
-// Authority is a certificate authority of the rack, without its key.
+// Authority is a rack CA, without its key.
 type Authority struct {
 	Fingerprint string         `json:"fingerprint"` // SHA-256 of the certificate, hex
 	Stage       AuthorityStage `json:"stage"`
@@ -28,7 +28,7 @@ type Authority struct {
 	Behind []Laggard `json:"behind,omitempty"`
 }
 
-// Laggard is a machine that is not ready for the next stage of the replacement of an authority.
+// Laggard is a machine that is not ready for the next stage of the replacement of a CA.
 type Laggard struct {
 	Machine string `json:"machine"` // "node/<id>" or "server/<id>"
 	Name    string `json:"name"`

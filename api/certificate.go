@@ -21,21 +21,21 @@ type Certificate struct {
 	Next    time.Time `json:"next,omitzero"`
 }
 
-// CertificateAuthority is the authority outside the rack that signs certificates for the domains of apps. It speaks
+// CertificateAuthority is the CA outside the rack that signs certificates for the domains of apps. It speaks
 // ACME, like Let's Encrypt.
 type CertificateAuthority struct {
 	Directory string `json:"directory"` // URL of the ACME directory
-	// Email gets messages of the authority about the account. It may be empty.
+	// Email gets messages of the CA about the account. It may be empty.
 	Email string `json:"email,omitempty"`
 	// Roots are the certificates, in PEM, that the directory's own certificate is checked with. "" stands for those of
 	// the operating system.
 	Roots string `json:"roots,omitempty"`
-	// KeyID names the account at the authority that the rack's account is bound to, if the authority requires one.
+	// KeyID names the account at the CA that the rack's account is bound to, if the CA requires one.
 	KeyID   string    `json:"key_id,omitempty"`
 	Changed time.Time `json:"changed,omitzero"`
 }
 
-// DNSProvider changes the DNS records of domains for the rack. Authorities want that before they sign a certificate for
+// DNSProvider changes the DNS records of domains for the rack. CAs want that before they sign a certificate for
 // a wildcard.
 type DNSProvider struct {
 	Name string `json:"name"` // "cloudflare"
@@ -66,7 +66,7 @@ func (p *DNSProvider) Has(host string) int {
 // same, so that a client can continue its session at another one. No certificate has this ID.
 const TicketKeysID = "keys:tickets"
 
-// ChallengeType is the way in which an authority checks that the rack serves a host name.
+// ChallengeType is the way in which a CA checks that the rack serves a host name.
 type ChallengeType string
 
 // The types that routers answer.
@@ -75,7 +75,7 @@ const (
 	ChallengeTLS  ChallengeType = "tls-alpn-01" // by a certificate, over TLS
 )
 
-// Challenge is a question of an authority about a host name, with its answer.
+// Challenge is a question of a CA about a host name, with its answer.
 type Challenge struct {
 	Type   ChallengeType `json:"type"`
 	Host   string        `json:"host"`

@@ -12,7 +12,7 @@ type File struct {
 }
 
 // Mount is a directory in a container that the rack does not keep: an empty one that is deleted with the process, or
-// one of a file server.
+// one of an NFS server.
 type Mount struct {
 	// ID identifies the directory among those of the process. The init container gets the same directory by the same
 	// ID.

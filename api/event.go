@@ -75,7 +75,7 @@ type LogMark struct {
 	Seq uint64    `json:"seq"`
 }
 
-// LogPolicy is how long nodes keep the lines of an app.
+// LogPolicy is how long nodes keep the logs of an app.
 type LogPolicy struct {
 	// Days is how long a line is kept; 0 means until there is no room.
 	Days int `json:"days,omitempty" since:"6"`
@@ -83,7 +83,7 @@ type LogPolicy struct {
 	Size Bytes `json:"size,omitempty" since:"6"`
 }
 
-// LogsKept is what nodes have of the lines of an app.
+// LogsKept is what nodes have of the logs of an app.
 type LogsKept struct {
 	Size Bytes `json:"size"`
 	// Since is the time of the oldest line; zero if there is none.

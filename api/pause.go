@@ -4,7 +4,7 @@ import "time"
 
 // Limits of a pause.
 const (
-	// PauseWaitDefault is shorter than the patience of most clients and balancers, 60 s.
+	// PauseWaitDefault is shorter than the patience of most clients and load balancers, 60 s.
 	PauseWaitDefault = 30 * time.Second
 	// PauseWaitMax is longer than most deployments of a database.
 	PauseWaitMax = 10 * time.Minute

@@ -14,7 +14,7 @@ type RouteTable struct {
 	// StickyKeys are the keys for the session cookies of sticky routes, newest first. The first one signs new cookies,
 	// and all of them are accepted. If there are none, a router uses its own key.
 	StickyKeys [][]byte `json:"sticky_keys,omitempty"`
-	// Challenges are the questions of certificate authorities that a router must answer now.
+	// Challenges are the questions of CAs that a router must answer now.
 	Challenges []Challenge `json:"challenges,omitempty"`
 	// Certificates are those for the domains of apps. The agent gets them from a server and gives them to the router.
 	Certificates []CertificateVersion `json:"certificates,omitempty"`

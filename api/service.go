@@ -34,7 +34,7 @@ type ServiceSpec struct {
 	Redirect  bool     `json:"redirect"`
 	Whitelist []string `json:"whitelist,omitempty"` // CIDRs; empty allows all
 	// Certificate is the ID of the imported certificate for the domains; "" lets the routers choose. CertificateLife is
-	// how long those that the rack requests should be valid; 0 leaves it to their authority.
+	// how long those that the rack requests should be valid; 0 leaves it to their CA.
 	Certificate     string        `json:"certificate,omitempty" since:"6"`
 	CertificateLife time.Duration `json:"certificate_life,omitempty" since:"6"`
 

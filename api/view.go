@@ -40,7 +40,7 @@ type AppInfo struct {
 	Resource string `json:"resource,omitempty"`
 	// Pauses keep new requests from the app or some of its services.
 	Pauses *Pauses `json:"pauses,omitempty"`
-	// Origin is the app that this one is a copy of, and Expires when the rack deletes it; zero for never.
+	// Origin is the app that this one is a clone of, and Expires when the rack deletes it; zero for never.
 	Origin  AppName   `json:"origin,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`
 	// Logs is what nodes keep of its lines. Only LogsKept of the client sets it.

@@ -9,7 +9,7 @@ import (
 )
 
 // proofs names the test that shows what a key does, for the keys of resources, timers, volumes, files and hooks. It is
-// a function or a transcript. The kernel's client for file servers has a test of its own, which needs such a server.
+// a function or a transcript. The kernel's client for NFS servers has a test of its own, which needs such a server.
 var proofs = map[string]string{
 	"configMounts[].dir":                                    "e2e/rack/files_test.go filesAreGiven",
 	"configMounts[].filename":                               "e2e/rack/files_test.go filesAreGiven",

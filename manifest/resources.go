@@ -26,7 +26,7 @@ type Resource struct {
 	// Service is the service that runs the resource, nil if the rack does not run it.
 	Service *Service `json:"-"`
 
-	// Drain is where the lines of the app go; nil unless the type is syslog.
+	// Drain is where the logs of the app go; nil unless the type is syslog.
 	Drain *api.DrainTarget `json:"-"`
 
 	// URL is the address for services, "" if the rack does not run the resource and the environment has no URL. It is

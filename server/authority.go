@@ -13,7 +13,7 @@ import (
 	"slipway/server/auth"
 )
 
-// authority signs certificates with the rack's current authority, whose key is encrypted in the replicated state.
+// authority signs certificates with the rack's current CA, whose key is encrypted in the replicated state.
 // Every server can do that.
 type authority struct {
 	view    func() *state.View
@@ -21,13 +21,13 @@ type authority struct {
 	life    time.Duration
 
 	mu     sync.Mutex
-	opened *auth.CA // the last authority that was decrypted
+	opened *auth.CA // the last CA that was decrypted
 }
 
 // sealedAs returns the additional data that binds an encrypted key to its certificate.
 func sealedAs(fingerprint string) []byte { return []byte("authority/" + fingerprint) }
 
-// seal returns the record of an authority, with its key encrypted.
+// seal returns the record of a CA, with its key encrypted.
 func (a *authority) seal(ca *auth.CA, now time.Time) (state.Authority, error) {
 	key, err := ca.KeyPEM()
 	if err != nil {
@@ -38,7 +38,7 @@ func (a *authority) seal(ca *auth.CA, now time.Time) (state.Authority, error) {
 	}, nil
 }
 
-// active decrypts the authority that signs now.
+// active decrypts the CA that signs now.
 func (a *authority) active() (*auth.CA, error) {
 	record, ok := a.view().Authority()
 	if !ok {
@@ -61,7 +61,7 @@ func (a *authority) active() (*auth.CA, error) {
 	return ca, nil
 }
 
-// trust returns the authorities that machines should trust, in PEM.
+// trust returns the CAs that machines should trust, in PEM.
 func (a *authority) trust() []byte {
 	var out bytes.Buffer
 	for r := range a.view().Authorities() {
@@ -70,7 +70,7 @@ func (a *authority) trust() []byte {
 	return out.Bytes()
 }
 
-// replacement creates the next authority, cross-signed by the current one.
+// replacement creates the next CA, cross-signed by the current one.
 func (a *authority) replacement() (state.Authority, error) {
 	before, err := a.active()
 	if err != nil {
@@ -89,8 +89,8 @@ func (a *authority) replacement() (state.Authority, error) {
 	return record, err
 }
 
-// expectedTrust returns what machines should have: the fingerprint of the authority that signs their certificates, and
-// those of all authorities that they should trust.
+// expectedTrust returns what machines should have: the fingerprint of the CA that signs their certificates, and
+// those of all CAs that they should trust.
 func expectedTrust(v *state.View) (issuer string, trusts []string) {
 	if a, ok := v.Authority(); ok {
 		issuer = a.Fingerprint
@@ -98,8 +98,8 @@ func expectedTrust(v *state.View) (issuer string, trusts []string) {
 	return issuer, v.Trusted()
 }
 
-// certify signs the certificate of a machine. The chain of a server also has all trusted authorities, so that clients
-// learn them, and the certificate with which the previous authority cross-signed the current one.
+// certify signs the certificate of a machine. The chain of a server also has all trusted CAs, so that clients
+// learn them, and the certificate with which the previous CA cross-signed the current one.
 func (a *authority) certify(name machine.Name, hosts []string, request []byte) (*pb.Certificate, error) {
 	ca, err := a.active()
 	if err != nil {

@@ -113,7 +113,7 @@ func timing(c *raft.Config) {
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = electionTimeout, electionTimeout, electionTimeout
 }
 
-// bootstrap writes the first records of a new rack: its name, its authority, this server, and the first tokens. The
+// bootstrap writes the first records of a new rack: its name, its CA, this server, and the first tokens. The
 // secrets are on disk before their hashes enter the state, so a crash in between loses none. In an existing rack it
 // only applies changes of the command line.
 func (s *Server) bootstrap(ctx context.Context) error {

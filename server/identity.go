@@ -18,7 +18,7 @@ import (
 	"slipway/server/kms"
 )
 
-// These are paths below the data directory: the identity of the server, and the authority of a new rack until the
+// These are paths below the data directory: the identity of the server, and the CA of a new rack until the
 // replicated state has it.
 const (
 	machineDir  = "machine"
@@ -26,7 +26,7 @@ const (
 	machineLife = 30 * 24 * time.Hour
 )
 
-// TrustFile is the file with the authorities of the rack, relative to the data directory. It is the file for "slipway
+// TrustFile is the file with the CAs of the rack, relative to the data directory. It is the file for "slipway
 // login --ca".
 const TrustFile = machineDir + "/" + machine.TrustFile
 
@@ -86,8 +86,8 @@ func checkState(cfg Config, id *machine.Identity) error {
 		filepath.Join(dir, raftstore.LogFile), id.Name().ID)
 }
 
-// createIdentity creates the authority of a new rack and the certificate of its first server. After a crash in between,
-// the next start creates another authority, which is safe because nobody has seen the first.
+// createIdentity creates the CA of a new rack and the certificate of its first server. After a crash in between,
+// the next start creates another CA, which is safe because nobody has seen the first.
 func createIdentity(cfg Config, dir, rack string, keys *keyring.Keyring) (*machine.Identity, error) {
 	ca, err := auth.NewCA(cfg.Rack, time.Now())
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // renewFromDisk renews the certificate of this server before its replica starts, if it is due. The others refuse a
-// certificate that has expired, and without them the replica does not apply the log that has the authority.
+// certificate that has expired, and without them the replica does not apply the log that has the CA.
 func (s *Server) renewFromDisk() {
 	if !s.identity.Due(time.Now()) || !raftstore.HasState(raftDir(s.cfg)) {
 		return
@@ -45,7 +45,7 @@ func (s *Server) renew(context.Context) error {
 	return nil
 }
 
-// renewWith signs a new certificate for this server, with the authority of a state.
+// renewWith signs a new certificate for this server, with the CA of a state.
 func (s *Server) renewWith(v *state.View) error {
 	key, request, err := machine.NewRequest()
 	if err != nil {

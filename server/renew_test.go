@@ -100,7 +100,7 @@ func TestAClockThatWasAheadLocksNobodyOut(t *testing.T) {
 	})
 }
 
-// TestAnOldSnapshotDoesNotBringAnOldAuthorityBack: all servers start with a snapshot from before the authority was
+// TestAnOldSnapshotDoesNotBringAnOldAuthorityBack: all servers start with a snapshot from before the CA was
 // replaced, one after the other.
 func TestAnOldSnapshotDoesNotBringAnOldAuthorityBack(t *testing.T) {
 	t.Parallel()

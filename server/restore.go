@@ -67,7 +67,7 @@ func NewestEntry(cfg Config) (term, index uint64, err error) {
 	return raftstore.NewestEntry(raftDir(cfg))
 }
 
-// restoreIdentity creates the certificate of a server that was restored from a backup. The authority is in the state,
+// restoreIdentity creates the certificate of a server that was restored from a backup. The CA is in the state,
 // and the keyring decrypts it.
 func restoreIdentity(ctx context.Context, cfg Config, dir string) (*machine.Identity, *keyring.Keyring, error) {
 	doc, err := os.ReadFile(filepath.Join(cfg.Dir, selfFile))

@@ -45,7 +45,7 @@ func clientTLS(cert *tls.Certificate) *tls.Config {
 	}
 }
 
-// forge returns a certificate for name, as anyone with the key of the authority can make it.
+// forge returns a certificate for name, as anyone with the key of the CA can make it.
 func forge(t *testing.T, ca *auth.CA, name machine.Name, from time.Time, life time.Duration) *tls.Certificate {
 	t.Helper()
 	key, request, err := machine.NewRequest()
@@ -181,7 +181,7 @@ func raftAs(m *member, cert *tls.Certificate) (*tls.Conn, error) {
 	return conn, nil
 }
 
-// early has the connections of a machine from the time when its authority was still trusted.
+// early has the connections of a machine from the time when its CA was still trusted.
 type early struct {
 	d    *dialer
 	cert *tls.Certificate
@@ -210,7 +210,7 @@ func connect(t *testing.T, m *member, ca *auth.CA, name machine.Name) early {
 	return e
 }
 
-// replace replaces the authority of a rack with one server. It leaves node n1 behind, because no agent runs for it and
+// replace replaces the CA of a rack with one server. It leaves node n1 behind, because no agent runs for it and
 // the rack would wait.
 func replace(t *testing.T, m *member) {
 	t.Helper()
@@ -228,7 +228,7 @@ func replace(t *testing.T, m *member) {
 }
 
 // TestRogues: every interface refuses every certificate that it must not accept, and connections from before the
-// authority was replaced. In the end each interface must admit the right certificate, because one that admits nobody
+// CA was replaced. In the end each interface must admit the right certificate, because one that admits nobody
 // would pass too.
 func TestRogues(t *testing.T) {
 	cfg := serverConfig(t, 1)
@@ -296,7 +296,7 @@ type rogue struct {
 	cert     *tls.Certificate
 }
 
-// rogues returns all kinds of callers that must not pass for the machine name. now is the rack's authority, and old the
+// rogues returns all kinds of callers that must not pass for the machine name. now is the rack CA, and old the
 // one before it.
 func rogues(t *testing.T, old, now *auth.CA, name machine.Name) []rogue {
 	t.Helper()
@@ -360,7 +360,7 @@ func TestRogueGossip(t *testing.T) {
 	}
 }
 
-// appCert returns a certificate like that of a router: signed by the rack's authority, but for a host and not for a
+// appCert returns a certificate like that of a router: signed by the rack CA, but for a host and not for a
 // machine.
 func appCert(t *testing.T, ca *auth.CA) *tls.Certificate {
 	t.Helper()
@@ -371,7 +371,7 @@ func appCert(t *testing.T, ca *auth.CA) *tls.Certificate {
 	return &cert
 }
 
-// TestRogueTokens: nobody can join with a token that was replaced, that is older than the rack's authority, or that is
+// TestRogueTokens: nobody can join with a token that was replaced, that is older than the rack CA, or that is
 // for another role. The client here accepts any server, so it is the server that refuses.
 func TestRogueTokens(t *testing.T) {
 	cfg := serverConfig(t, 1)

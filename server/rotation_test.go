@@ -23,7 +23,7 @@ import (
 	"slipway/server/steps/rotation"
 )
 
-// settle is how long the old authority stays trusted in these tests after all machines have followed.
+// settle is how long the old CA stays trusted in these tests after all machines have followed.
 const settle = 500 * time.Millisecond
 
 // startThreeWithLife starts three servers. life is how long the certificates of machines are valid; 0 is the default.
@@ -32,7 +32,7 @@ func startThreeWithLife(t *testing.T, life time.Duration) []*member {
 	return startThreeWith(t, func(cfg *Config) { cfg.settle, cfg.CertificateLife = settle, life })
 }
 
-// plainNode is an agent without processes. It follows the rack's authority, renews its certificate in time, and keeps a
+// plainNode is an agent without processes. It follows the rack CA, renews its certificate in time, and keeps a
 // session open.
 type plainNode struct {
 	id   *machine.Identity
@@ -135,7 +135,7 @@ func (n *plainNode) session(ctx context.Context) error {
 	}
 }
 
-// activeAuthority returns the authority that signs, and the number of all authorities, as a server knows them.
+// activeAuthority returns the CA that signs, and the number of all CAs, as a server knows them.
 func activeAuthority(m *member) (fingerprint string, all int) {
 	for a := range m.store.View().Authorities() {
 		if a.Active {
@@ -146,7 +146,7 @@ func activeAuthority(m *member) (fingerprint string, all int) {
 	return fingerprint, all
 }
 
-// awaitRotation waits until the authority before is replaced: one other authority is left, and all servers have their
+// awaitRotation waits until the CA before is replaced: one other CA is left, and all servers have their
 // certificates from it.
 func awaitRotation(t *testing.T, all []*member, before string) {
 	t.Helper()
@@ -163,7 +163,7 @@ func awaitRotation(t *testing.T, all []*member, before string) {
 	})
 }
 
-// TestRotation: while the authority is replaced, every call of a client succeeds, and all nodes follow.
+// TestRotation: while the CA is replaced, every call of a client succeeds, and all nodes follow.
 func TestRotation(t *testing.T) {
 	all := startThreeWithLife(t, 0)
 	token := all[0].file(t, JoinAgentTokenFile)
@@ -258,7 +258,7 @@ func TestRotationOutlivesLeaders(t *testing.T) {
 		}
 		return *why, strings.Contains(*why, "has replaced the CA that signed the certificate of agent lost")
 	})
-	// A client that knows only the old authority learns the new one.
+	// A client that knows only the old CA learns the new one.
 	client, err := client.Dial(t.Context(), client.Context{Addr: all[0].cfg.GRPCAddr, CA: trust, Token: all[0].file(t, AdminTokenFile)})
 	if err != nil {
 		t.Fatal(err)
@@ -310,7 +310,7 @@ func TestShortCertificates(t *testing.T) {
 }
 
 // load writes and reads through every server until end is called. end fails the test if any call failed. The clients
-// start with the current authority only.
+// start with the current CA only.
 func load(t *testing.T, all []*member) (end func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

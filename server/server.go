@@ -78,13 +78,13 @@ type Config struct {
 	Listen func(addr string) (net.Listener, error)
 	// Transport carries Raft; nil listens on RaftAddr.
 	Transport raft.Transport
-	// settle is how long an authority stays trusted after it stopped signing; 0 means the default of package rotation.
+	// settle is how long a CA stays trusted after it stopped signing; 0 means the default of package rotation.
 	settle time.Duration
 	// Died is called once if the replica cannot continue, usually because of its disk. The program must then exit at
 	// once, without waiting for anything. nil only logs the error.
 	Died func(error)
-	// Lines answers questions about what this server logs, and SetDrains gets the drains for that. Both are nil if an
-	// agent in the same process does it.
+	// Lines answers questions about what this server logs, and SetDrains gets the log drains for that. Both are nil if
+	// an agent in the same process does it.
 	Lines     PeerAnswer
 	SetDrains func(*pb.Drains)
 	// Metrics is where the server registers its metrics; nil creates a registry.
@@ -308,7 +308,7 @@ func (s *Server) GRPCAddr() string { return s.grpcListener.Addr().String() }
 // HTTPAddr returns the address of the registry and the metrics.
 func (s *Server) HTTPAddr() string { return s.httpListener.Addr().String() }
 
-// Trust returns the authorities that sign the certificates of the rack's servers, in PEM.
+// Trust returns the CAs that sign the certificates of the rack's servers, in PEM.
 func (s *Server) Trust() []byte { return s.identity.Trust() }
 
 // Run serves until ctx ends or a part fails.
@@ -372,7 +372,7 @@ func (s *Server) Run(ctx context.Context) error {
 }
 
 // awaitRack waits until this replica knows its rack. Before that it knows no tokens, and would reject valid callers.
-// Then it deletes the key file of a new rack's authority: the state has the key, encrypted, and a directory with the
+// Then it deletes the key file of a new rack's CA: the state has the key, encrypted, and a directory with the
 // file looks like an interrupted first start.
 func (s *Server) awaitRack(ctx context.Context) error {
 	v := s.store.View()

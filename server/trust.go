@@ -27,7 +27,7 @@ const (
 	reportMax = 10 * time.Minute
 )
 
-// trust notifies waiting callers when machines should have another certificate or other trusted authorities.
+// trust notifies waiting callers when machines should have another certificate or other trusted CAs.
 type trust struct {
 	mu      sync.Mutex
 	moved   chan struct{} // closed and replaced
@@ -35,7 +35,7 @@ type trust struct {
 	trusted []string
 }
 
-// set records which authority should have signed the machines' certificates, and which ones they should trust.
+// set records which CA should have signed the machines' certificates, and which ones they should trust.
 func (t *trust) set(issuer string, trusted []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,9 +55,9 @@ func (t *trust) current() (issuer string, trusted []string, moved <-chan struct{
 	return t.issuer, t.trusted, t.moved
 }
 
-// keepTrust follows the replacement of the rack's authority, until ctx ends. It wakes the machines that wait for news,
-// renews this server's certificate if it is from the wrong authority, and tells the leader which certificate and
-// trusted authorities this server has.
+// keepTrust follows the replacement of the rack CA, until ctx ends. It wakes the machines that wait for news,
+// renews this server's certificate if it is from the wrong CA, and tells the leader which certificate and
+// trusted CAs this server has.
 func (s *Server) keepTrust(ctx context.Context) error {
 	again := time.NewTimer(0)
 	defer again.Stop()
@@ -92,7 +92,7 @@ func (s *Server) keepTrust(ctx context.Context) error {
 }
 
 // trustOutdated reads the newest state, and reports whether this server has to renew its certificate or its trusted
-// authorities.
+// CAs.
 func (s *Server) trustOutdated() bool {
 	issuer, trusted := expectedTrust(s.newestView())
 	s.trust.set(issuer, trusted)
@@ -100,7 +100,7 @@ func (s *Server) trustOutdated() bool {
 	return have != issuer || !slices.Equal(all, trusted)
 }
 
-// followTrust renews this server's certificate and trusted authorities if necessary, and makes sure that the leader
+// followTrust renews this server's certificate and trusted CAs if necessary, and makes sure that the leader
 // knows them.
 func (s *Server) followTrust(ctx context.Context) error {
 	v := s.store.View()
@@ -108,7 +108,7 @@ func (s *Server) followTrust(ctx context.Context) error {
 		return api.Errorf(api.CodeUnavailable, "this replica does not know its rack yet")
 	}
 	if s.trustOutdated() {
-		if s.leaderID() == "" { // the state may be that of an old snapshot, with an authority that nobody trusts any more
+		if s.leaderID() == "" { // the state may be that of an old snapshot, with a CA that nobody trusts any more
 			return api.Errorf(api.CodeUnavailable, "the rack has no leader")
 		}
 		if err := s.renew(ctx); err != nil {
@@ -138,7 +138,7 @@ func (s *Server) followTrust(ctx context.Context) error {
 	return pb.FromError(err)
 }
 
-// recordTrust stores which certificate and trusted authorities a machine has, if that has changed.
+// recordTrust stores which certificate and trusted CAs a machine has, if that has changed.
 func (s *Server) recordTrust(ctx context.Context, h state.Holding) error {
 	if known, ok := s.store.View().Holding(h.Machine); ok && known.Equal(&h) {
 		return nil
@@ -150,7 +150,7 @@ func (s *Server) recordTrust(ctx context.Context, h state.Holding) error {
 	return err
 }
 
-// Report receives which authority signed the certificate of a machine and which ones it trusts. It answers when that
+// Report receives which CA signed the certificate of a machine and which ones it trusts. It answers when that
 // should change, or when the time of the request is over.
 func (m machines) Report(ctx context.Context, r *pb.ReportRequest) (*pb.ReportReply, error) {
 	s := m.server

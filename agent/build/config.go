@@ -115,7 +115,7 @@ type Registry struct {
 	Addr string `json:"addr"`
 	// ServerName is the name that its certificate must have; empty means the host of Addr.
 	ServerName string `json:"server_name,omitempty"`
-	// CA holds the certificates of its authority, in PEM; empty means the machine's authorities.
+	// CA holds the certificates of its CA, in PEM; empty means the machine's CAs.
 	CA []byte `json:"ca,omitempty"`
 	// User and Password must allow to pull everything and to push to the app's repository.
 	User     string `json:"user"`

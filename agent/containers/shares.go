@@ -18,10 +18,10 @@ import (
 	"slipway/runtime"
 )
 
-// Directories of file servers are mounted in shares/PROCESS beside the volumes, and only until the container has them.
-// So nobody who cleans up a node deletes files on a file server. Only empty directories are ever removed there.
+// Directories of NFS servers are mounted in shares/PROCESS beside the volumes, and only until the container has them.
+// So nobody who cleans up a node deletes files on an NFS server. Only empty directories are ever removed there.
 
-// nfsPort is the port of NFS 4. dialMax is the time limit for a first connection to the file server: the mount itself
+// nfsPort is the port of NFS 4. dialMax is the time limit for a first connection to the NFS server: the mount itself
 // would wait for minutes.
 const (
 	nfsPort = "2049"
@@ -35,7 +35,7 @@ func (c *Engine) shares(id api.ProcessID) string {
 	return filepath.Join(c.Dir, "shares", string(id))
 }
 
-// share mounts a directory of a file server for a container that is about to be created.
+// share mounts a directory of an NFS server for a container that is about to be created.
 func (c *Engine) share(ctx context.Context, a *api.Assignment, m api.Mount) (runtime.Mount, error) {
 	// Two directories may have the same ID, but never the same path.
 	dir := filepath.Join(c.shares(a.Process), fmt.Sprintf("%x", sha256.Sum256([]byte(m.Path))))
@@ -48,7 +48,7 @@ func (c *Engine) share(ctx context.Context, a *api.Assignment, m api.Mount) (run
 	return runtime.Mount{Source: dir, Target: m.Path, ReadOnly: m.ReadOnly}, nil
 }
 
-// unmountShares unmounts the file servers' directories of a process from the node. Its container keeps its own mounts.
+// unmountShares unmounts the NFS servers' directories of a process from the node. Its container keeps its own mounts.
 func (c *Engine) unmountShares(id api.ProcessID) error {
 	list, err := os.ReadDir(c.shares(id))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -14,7 +14,7 @@ import (
 	"slipway/api"
 )
 
-// TestDirectoriesOfAFileServer: the agent mounts a directory of a file server only until the container is created. If
+// TestDirectoriesOfAFileServer: the agent mounts a directory of an NFS server only until the container is created. If
 // it cannot be unmounted, the agent never deletes the files in it.
 func TestDirectoriesOfAFileServer(t *testing.T) {
 	c, _ := newEngine(t)

@@ -25,7 +25,7 @@ type Logs interface {
 	// Process describes the process of such a directory. The fields App, Service and Process are set. It returns false if
 	// the directory is not complete yet.
 	Process(name string) (api.LogLine, bool)
-	// Keep sets how long the lines of apps are kept.
+	// Keep sets how long the logs of apps are kept.
 	Keep(policies map[api.AppName]api.LogPolicy) error
 }
 
@@ -190,7 +190,7 @@ func (d *Drains) Serve(ctx context.Context, open *pb.Open, stream Stream) error 
 	return stream.Send(&pb.Frame{Kind: &pb.Frame_Answer{Answer: pb.Marshal(answer)}})
 }
 
-// test sends one line to the target of a drain, over a connection of its own.
+// test sends one log line to the target of a drain, over a connection of its own.
 func (d *Drains) test(ctx context.Context, name string) (c api.DrainCounts, ok bool) {
 	d.mu.Lock()
 	r := d.running[name]

@@ -60,7 +60,8 @@ func (w *web) Send(ctx context.Context, lines []logLine) outcome {
 
 // isolate finds out whether the target denies everything or only this line, as a firewall does that dislikes its text.
 // Such a line would hold up all others for ever. It is refused only if the target takes a harmless line twice, and then
-// denies this one twice: one of several servers behind a balancer may be broken, or the trouble may just have ended.
+// denies this one twice: one of several servers behind a load balancer may be broken, or the trouble may just have
+// ended.
 func (w *web) isolate(ctx context.Context, line []logLine, denied outcome) outcome {
 	l := &line[0]
 	harmless := []logLine{{

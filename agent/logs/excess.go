@@ -18,7 +18,7 @@ type segment struct {
 	last time.Time // when its last line was written
 	// current segments are those that a running process writes to. They always stay.
 	current bool
-	// needed segments have lines that a drain has not sent yet. They stay until the disk is full.
+	// needed segments have lines that a log drain has not sent yet. They stay until the disk is full.
 	needed bool
 }
 

@@ -40,7 +40,7 @@ func (s *Store) loadPolicies() error {
 	return nil
 }
 
-// Keep sets how long the lines of apps are kept. It replaces what was set before.
+// Keep sets how long the logs of apps are kept. It replaces what was set before.
 func (s *Store) Keep(policies map[api.AppName]api.LogPolicy) error {
 	s.mu.Lock()
 	before := s.policies
@@ -147,7 +147,7 @@ func (s *Store) segments(known map[api.ProcessID]bool) (all []segment) {
 	return all
 }
 
-// kept returns what the node has of the lines of an app.
+// kept returns what the node has of the logs of an app.
 func (s *Store) kept(app api.AppName) (kept api.LogsKept) {
 	processes, _ := s.matching(api.LogQuery{App: app}) // without a list, there is nothing
 	for _, p := range processes {

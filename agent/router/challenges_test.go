@@ -15,7 +15,7 @@ import (
 	"slipway/api"
 )
 
-// ask puts routes and questions of a certificate authority in force.
+// ask puts routes and questions of a CA in force.
 func (g *rig) ask(routes []api.Route, list ...api.Challenge) {
 	g.t.Helper()
 	g.version++

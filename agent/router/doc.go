@@ -52,7 +52,7 @@
 //	POST /balancers                    passes the sockets of TCP and UDP ports (see package balancers)
 //	GET  /metrics                      Prometheus text
 //
-// A table lists the certificates from authorities outside the rack. Those that it does not list are deleted.
+// A table lists the certificates from CAs outside the rack. Those that it does not list are deleted.
 //
 // Errors are api.Error as JSON. A new revision only means that something has changed.
 //

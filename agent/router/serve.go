@@ -103,7 +103,7 @@ func (f *proxyRequest) serve(host string) {
 
 // admit refuses the request if it breaks a limit of its service.
 func (f *proxyRequest) admit() bool {
-	if f.r.URL.Path == HealthPath && f.web.Private() { // a balancer has no password, and must not see the app
+	if f.r.URL.Path == HealthPath && f.web.Private() { // a load balancer has no password, and must not see the app
 		f.status = healthy(f.w)
 		return false
 	}
@@ -133,7 +133,7 @@ func (f *proxyRequest) redirect(host string) {
 
 // wait holds the request while its service is paused. It returns false if the client got the maintenance page.
 func (f *proxyRequest) wait(host string) bool {
-	if f.r.URL.Path == HealthPath { // or a balancer would give up on the node, and on all other apps
+	if f.r.URL.Path == HealthPath { // or a load balancer would give up on the node, and on all other apps
 		f.status = healthy(f.w)
 		return false
 	}
@@ -168,7 +168,7 @@ func (r *Router) unrouted(w http.ResponseWriter, req *http.Request, t *routes.Ta
 	refuse(w, http.StatusNotFound, "no app at "+host)
 }
 
-// healthy answers the health check of a balancer.
+// healthy answers the health check of a load balancer.
 func healthy(w http.ResponseWriter) (status int) {
 	w.Header()["Content-Type"] = []string{"text/plain; charset=utf-8"}
 	_, _ = w.Write([]byte("ok\n"))

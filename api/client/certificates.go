@@ -38,12 +38,12 @@ func (c *Client) UseCertificate(ctx context.Context, app api.AppName, service ap
 	}))
 }
 
-// CertificateAuthority describes the authority that the rack requests certificates from.
+// CertificateAuthority describes the CA that the rack requests certificates from.
 func (c *Client) CertificateAuthority(ctx context.Context) (api.CertificateAuthority, error) {
 	return one[api.CertificateAuthority](c.rpc.GetCertificateAuthority(ctx, &pb.GetCertificateAuthorityRequest{}))
 }
 
-// SetCertificateAuthority sets the authority that the rack requests certificates from. The directory may also be
+// SetCertificateAuthority sets the CA that the rack requests certificates from. The directory may also be
 // "production" or "staging", for those of Let's Encrypt; "" is the first. The key belongs to the key ID of a. It may be
 // empty if the rack has it already.
 func (c *Client) SetCertificateAuthority(

@@ -25,7 +25,7 @@ type Context struct {
 	Addr string `json:"addr"`
 	// Others are addresses of other servers, for when that one does not respond.
 	Others []string `json:"others,omitempty"`
-	// CA is the PEM of the rack's certificate authority; if empty, the system's authorities are trusted.
+	// CA is the PEM of the rack CA; if empty, the system's CAs are trusted.
 	CA string `json:"ca,omitempty"`
 	// Token is the secret of an access token.
 	Token string `json:"token"`
@@ -36,7 +36,7 @@ type Context struct {
 // Client is a connection to a rack.
 type Client struct {
 	conns *Conn          // nil if the caller of New owns the connection
-	trust *machine.Trust // nil for the authorities of the system
+	trust *machine.Trust // nil for the CAs of the system
 	rpc   pb.ControlClient
 }
 
@@ -76,8 +76,8 @@ func Dial(_ context.Context, c Context) (*Client, error) {
 	return &Client{conns: conns, trust: trust, rpc: pb.NewControlClient(conns)}, nil
 }
 
-// CA returns the PEM of the rack's authorities, as the servers last sent them. Callers should store it: it differs
-// from the Context's CA if the rack is replacing its authority, or has replaced it.
+// CA returns the PEM of the rack's CAs, as the servers last sent them. Callers should store it: it differs
+// from the Context's CA if the rack is replacing its CA, or has replaced it.
 func (c *Client) CA() string {
 	if c.trust == nil {
 		return ""

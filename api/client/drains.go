@@ -7,12 +7,12 @@ import (
 	"slipway/api/pb"
 )
 
-// Drains lists the drains, with what each node says about them.
+// Drains lists the log drains, with what each node says about them.
 func (c *Client) Drains(ctx context.Context) ([]api.Drain, error) {
 	return many[api.Drain](c.rpc.ListDrains(ctx, &pb.ListDrainsRequest{}))
 }
 
-// PutDrain sends the lines of an app to a target, or those of all apps if app is "". It replaces the drain with the
+// PutDrain sends the logs of an app to a target, or those of all apps if app is "". It replaces the log drain with the
 // same name. If the name is "", the rack chooses one.
 func (c *Client) PutDrain(ctx context.Context, name string, app api.AppName, t api.DrainTarget) (api.Drain, error) {
 	return one[api.Drain](c.rpc.PutDrain(ctx, &pb.PutDrainRequest{
@@ -26,12 +26,13 @@ func (c *Client) PutRackDrain(ctx context.Context, name string, t api.DrainTarge
 		&pb.PutDrainRequest{Name: name, Target: pb.Marshal(t), Rack: true, RequestId: requestID()}))
 }
 
-// RemoveDrain removes a drain.
+// RemoveDrain removes a log drain.
 func (c *Client) RemoveDrain(ctx context.Context, name string) error {
 	return done(c.rpc.RemoveDrain(ctx, &pb.DrainRequest{Name: name, RequestId: requestID()}))
 }
 
-// TestDrain makes every node send one line to the target of a drain. It returns the problem of each node, "" for none.
+// TestDrain makes every node send one log line to the target of a log drain. It returns the problem of each node, ""
+// for none.
 func (c *Client) TestDrain(ctx context.Context, name string) ([]api.DrainStatus, error) {
 	return many[api.DrainStatus](c.rpc.TestDrain(ctx, &pb.DrainRequest{Name: name}))
 }

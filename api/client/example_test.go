@@ -19,12 +19,12 @@ import (
 	"slipway/api/pb"
 )
 
-// Connect to a rack and list its apps. This needs the address of the rack, the certificate of its authority, and a
+// Connect to a rack and list its apps. This needs the address of the rack, the certificate of its CA, and a
 // token.
 func Example() {
 	ca, err := os.ReadFile("ca.crt")
 	if err != nil {
-		ca = nil // the authorities that the system trusts are then used
+		ca = nil // the CAs that the system trusts are then used
 	}
 	rack, err := client.Dial(context.Background(), client.Context{
 		Addr: "rack.example.com:7420", CA: string(ca), Token: os.Getenv("SLIPWAY_TOKEN"), Dial: exampleNetwork,

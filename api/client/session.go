@@ -120,7 +120,7 @@ func (c *Client) Logs(ctx context.Context, q api.LogQuery, see func([]api.LogLin
 	})
 }
 
-// LogsKept returns what the nodes have of the lines of an app. The rack must have finished its upgrade.
+// LogsKept returns what the nodes have of the logs of an app. The rack must have finished its upgrade.
 func (c *Client) LogsKept(ctx context.Context, app api.AppName) (kept api.LogsKept, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

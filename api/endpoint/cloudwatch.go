@@ -17,7 +17,7 @@ const CloudWatch Format = "cloudwatch"
 type Logs struct {
 	Group, Region string
 	AccessKey     string // its secret key is in the header SecretKey of the target
-	// Days is how long a group that the drain creates keeps its lines; 0 for ever.
+	// Days is how long a group that the log drain creates keeps its lines; 0 for ever.
 	Days int
 }
 

@@ -40,7 +40,7 @@ type Endpoint struct {
 	Format Format
 	// Network is "udp", "tcp" or "tls" for syslog. Address is its host and port.
 	Network, Address string
-	// URL is the URL for HTTP, without the options of the drain.
+	// URL is the URL for HTTP, without the options of the log drain.
 	URL string
 	// Newline means that a newline ends each message, instead of a length in front of it.
 	Newline bool

@@ -24,12 +24,12 @@ import (
 
 // The files of an identity.
 const (
-	// IdentityFile has the key and the certificate chain, and TrustFile the trusted authorities.
+	// IdentityFile has the key and the certificate chain, and TrustFile the trusted CAs.
 	IdentityFile = "machine.pem"
 	TrustFile    = "trust.pem"
 )
 
-// Identity is a machine's key and certificate, and the authorities that it trusts. They are stored in a directory. It
+// Identity is a machine's key and certificate, and the CAs that it trusts. They are stored in a directory. It
 // is safe for concurrent use.
 type Identity struct {
 	dir string
@@ -46,8 +46,8 @@ type held struct {
 	trust  []byte
 	pool   *x509.CertPool
 	server *tls.Config
-	// issuer is the fingerprint of the trusted authority that signed cert. trusts has the fingerprints of all trusted
-	// authorities, sorted.
+	// issuer is the fingerprint of the trusted CA that signed cert. trusts has the fingerprints of all trusted
+	// CAs, sorted.
 	issuer string
 	trusts []string
 	known  known // certificates already verified against pool
@@ -107,7 +107,7 @@ func (i *Identity) Replace(key crypto.Signer, chain, trust []byte) error {
 	if err := i.keepPrevious(); err != nil {
 		return fmt.Errorf("keep the machine's previous certificate: %w", err)
 	}
-	// Write the authorities first: a certificate is useless if its authority is not trusted.
+	// Write the CAs first: a certificate is useless if its CA is not trusted.
 	for _, f := range []struct {
 		name string
 		doc  []byte
@@ -182,7 +182,7 @@ func (i *Identity) held() *held {
 // Name returns the name of the machine.
 func (i *Identity) Name() Name { return i.held().name }
 
-// Trust returns the trusted authorities, in PEM.
+// Trust returns the trusted CAs, in PEM.
 func (i *Identity) Trust() []byte { return bytes.Clone(i.held().trust) }
 
 // Chain returns the certificate and its issuer, in PEM.
@@ -200,15 +200,15 @@ func (i *Identity) Life() (from, until time.Time) {
 	return leaf.NotBefore, leaf.NotAfter
 }
 
-// Holds returns the fingerprint of the authority that signed the certificate, "" if it is not trusted, and the
-// fingerprints of all trusted authorities, sorted.
+// Holds returns the fingerprint of the CA that signed the certificate, "" if it is not trusted, and the
+// fingerprints of all trusted CAs, sorted.
 func (i *Identity) Holds() (issuer string, trusts []string) {
 	h := i.held()
 	return h.issuer, h.trusts
 }
 
 // Check returns an error if the other end of a connection would no longer be accepted: its certificate has expired, or
-// the authority that signed it is no longer trusted.
+// the CA that signed it is no longer trusted.
 func (i *Identity) Check(s tls.ConnectionState) error {
 	h := i.held()
 	return h.known.check(s, h.pool)
@@ -265,7 +265,7 @@ func (i *Identity) anew() string {
 		"for a token: slipway rack join-token agent"
 }
 
-// replaced reports whether the server at the other end does not trust the authority that signed this machine's
+// replaced reports whether the server at the other end does not trust the CA that signed this machine's
 // certificate. Otherwise the user would only see the server's TLS error.
 func (h *held) replaced(s tls.ConnectionState) bool {
 	listed := listedBy(s)
@@ -298,7 +298,7 @@ func chains(s tls.ConnectionState, roots *x509.CertPool) ([][]*x509.Certificate,
 	return found, nil
 }
 
-// verifyServer checks that the other end is a server of the rack whose authorities are roots.
+// verifyServer checks that the other end is a server of the rack whose CAs are roots.
 func verifyServer(s tls.ConnectionState, roots *x509.CertPool) error {
 	if err := verify(s, roots); err != nil {
 		return err

@@ -118,7 +118,7 @@ const (
 )
 
 // Follow reports to the servers which certificates the machine has, over a connection that is authenticated with its
-// own. It renews the certificate as soon as the servers want others, because the rack is replacing its authority. It
+// own. It renews the certificate as soon as the servers want others, because the rack is replacing its CA. It
 // runs until ctx ends, and reports errors to failed.
 func (i *Identity) Follow(
 	ctx context.Context, conn grpc.ClientConnInterface, renew func(context.Context) error, failed func(error),

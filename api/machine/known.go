@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// known is a cache of certificates that were verified against the same authorities, and until when they are valid.
+// known is a cache of certificates that were verified against the same CAs, and until when they are valid.
 // Machines are checked on every call, and verifying the signatures costs a hundred times as much as the rest of a
 // small call. The zero value is ready to use.
 type known struct {

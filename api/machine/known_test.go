@@ -13,7 +13,7 @@ import (
 	"slipway/e2e/virtual"
 )
 
-// TestKnownForgets: a verified certificate is accepted until it or its authority expires. A certificate that cannot be
+// TestKnownForgets: a verified certificate is accepted until it or its CA expires. A certificate that cannot be
 // verified never gets into the cache.
 func TestKnownForgets(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
@@ -28,8 +28,8 @@ func TestKnownForgets(t *testing.T) {
 			}
 			return c
 		}
-		// shown returns a connection whose other end has a certificate of a new authority, and a pool that trusts this
-		// authority.
+		// shown returns a connection whose other end has a certificate of a new CA, and a pool that trusts this
+		// CA.
 		shown := func(life, authority time.Duration) (tls.ConnectionState, *x509.CertPool) {
 			key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 			if err != nil {

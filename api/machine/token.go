@@ -19,7 +19,7 @@ func Fingerprint(cert *x509.Certificate) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// JoinToken combines a secret and the fingerprint of the rack's authority: slipj_<secret>_<fingerprint>. With the
+// JoinToken combines a secret and the fingerprint of the rack CA: slipj_<secret>_<fingerprint>. With the
 // fingerprint, a machine can verify the rack before it sends any of the secret.
 func JoinToken(secret, fingerprint string) string {
 	return tokenPrefix + strings.TrimPrefix(secret, "slip_") + "_" + fingerprint
@@ -36,7 +36,7 @@ func ParseJoinToken(token string) (secret, fingerprint string, err error) {
 	return "slip_" + secret, fingerprint, nil
 }
 
-// pinned returns the TLS configuration of a client that only knows the fingerprint of the rack's authority.
+// pinned returns the TLS configuration of a client that only knows the fingerprint of the rack CA.
 func pinned(fingerprint string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{"h2"},

@@ -13,7 +13,7 @@ import (
 )
 
 // Trust decides which servers a client without a certificate accepts as those of its rack. It follows changes of the
-// authority: a trusted server lists the rack's current authorities in its handshake, and they replace the previous
+// CA: a trusted server lists the rack's current CAs in its handshake, and they replace the previous
 // ones. It is safe for concurrent use.
 type Trust struct {
 	mu   sync.Mutex
@@ -21,7 +21,7 @@ type Trust struct {
 	pool *x509.CertPool
 }
 
-// NewTrust trusts the servers whose certificates one of the authorities signed. authorities is in PEM.
+// NewTrust trusts the servers whose certificates one of the CAs signed. CAs is in PEM.
 func NewTrust(authorities []byte) (*Trust, error) {
 	certs, err := parseAuthorities(authorities)
 	if err != nil {
@@ -34,7 +34,7 @@ func NewTrust(authorities []byte) (*Trust, error) {
 	return t, nil
 }
 
-// PEM returns the currently trusted authorities.
+// PEM returns the currently trusted CAs.
 func (t *Trust) PEM() []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,7 +58,7 @@ func (t *Trust) Client() *tls.Config {
 	}
 }
 
-// followLocked trusts the authorities that a server lists, if they differ from the current ones.
+// followLocked trusts the CAs that a server lists, if they differ from the current ones.
 func (t *Trust) followLocked(listed []*x509.Certificate) {
 	pool, text := x509.NewCertPool(), []byte(nil)
 	for _, c := range listed {
@@ -70,7 +70,7 @@ func (t *Trust) followLocked(listed []*x509.Certificate) {
 	}
 }
 
-// listedBy returns the authorities that a server of the rack trusts: the self-signed ones in its certificate chain.
+// listedBy returns the CAs that a server of the rack trusts: the self-signed ones in its certificate chain.
 func listedBy(s tls.ConnectionState) []*x509.Certificate {
 	var out []*x509.Certificate
 	for _, c := range s.PeerCertificates {

@@ -15,7 +15,7 @@ import (
 	"slipway/server/auth"
 )
 
-// newAuthority returns an authority that the control service can add. Its key cannot be used.
+// newAuthority returns a CA that the control service can add. Its key cannot be used.
 func (r *testRack) newAuthority() (state.Authority, error) {
 	ca, err := auth.NewCA("test", time.Now())
 	if err != nil {
@@ -48,7 +48,7 @@ func remembered(t *testing.T, r *testRack) (conf string) {
 	return conf
 }
 
-// TestRotateAuthority runs the commands of an administrator who replaces the authority while a node is away.
+// TestRotateAuthority runs the commands of an administrator who replaces the CA while a node is away.
 func TestRotateAuthority(t *testing.T) {
 	r := startRack(t)
 	first := record(r.ca)
@@ -109,8 +109,8 @@ func (w *whenItWaits) Write(b []byte) (int, error) {
 	return w.Buffer.Write(b)
 }
 
-// TestContextFollowsAuthority: the CLI remembers the authorities that the servers list: first the old and the new one,
-// then only the new one. If no known authority has signed a new one, it is refused, and nothing changes.
+// TestContextFollowsAuthority: the CLI remembers the CAs that the servers list: first the old and the new one,
+// then only the new one. If no known CA has signed a new one, it is refused, and nothing changes.
 func TestContextFollowsAuthority(t *testing.T) {
 	r := startRack(t)
 	conf := remembered(t, r)

@@ -146,7 +146,7 @@ func (m *member) setServers(s *pb.Servers) {
 	}
 }
 
-// renew gets a new certificate and uses it for new connections. It closes the old ones if an authority is no longer
+// renew gets a new certificate and uses it for new connections. It closes the old ones if a CA is no longer
 // trusted.
 func (m *member) renew(ctx context.Context) error {
 	_, before := m.identity.Holds()

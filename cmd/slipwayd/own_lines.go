@@ -15,7 +15,8 @@ import (
 	"slipway/server"
 )
 
-// ownLines keeps what this program logs beside the lines of processes, so that `slipway rack logs` and drains find it.
+// ownLines keeps what this program logs beside the logs of processes, so that `slipway rack logs` and log drains find
+// it.
 type ownLines struct {
 	logs *accesslog.Logs // nil if they are not kept
 	log  *slog.Logger    // as before, without a copy

@@ -9,8 +9,8 @@ import (
 	"slipway/api"
 )
 
-// Authority is a certificate authority of the rack. Its key is encrypted with the servers' keyring. To replace an
-// authority, a second one is added. Machines trust it before it signs, and they trust the old one until nothing needs
+// Authority is a CA of the rack. Its key is encrypted with the servers' keyring. To replace a
+// CA, a second one is added. Machines trust it before it signs, and they trust the old one until nothing needs
 // it.
 type Authority struct {
 	Fingerprint string // SHA-256 of the certificate, hex
@@ -21,14 +21,14 @@ type Authority struct {
 	Active bool
 	// Since is when it began to sign; zero if it has not yet.
 	Since time.Time `json:",omitzero"`
-	// Cross has this authority's certificates (PEM) that its predecessors signed. They prove to a machine that trusts
-	// only a predecessor that this authority replaced it. Empty for the first of a rack.
+	// Cross has this CA's certificates (PEM) that its predecessors signed. They prove to a machine that trusts
+	// only a predecessor that this CA replaced it. Empty for the first of a rack.
 	Cross []byte `json:",omitempty"`
 	// Left are the machines, "node/<id>" or "server/<id>", that the replacement does not wait for.
 	Left []string `json:",omitempty"`
 }
 
-// Stage returns the stage of the authority in its life cycle.
+// Stage returns the stage of the CA in its life cycle.
 func (a *Authority) Stage() api.AuthorityStage {
 	switch {
 	case a.Active:
@@ -39,23 +39,23 @@ func (a *Authority) Stage() api.AuthorityStage {
 	return api.AuthorityLeaving
 }
 
-// Holding is what a machine reports about its certificate and the authorities that it trusts.
+// Holding is what a machine reports about its certificate and the CAs that it trusts.
 type Holding struct {
 	Machine string   // "node/<id>" or "server/<id>"
-	Issuer  string   // fingerprint of the authority that signed its certificate
-	Trusts  []string // fingerprints of the authorities that it trusts, sorted
+	Issuer  string   // fingerprint of the CA that signed its certificate
+	Trusts  []string // fingerprints of the CAs that it trusts, sorted
 	At      time.Time
 }
 
-// Equal reports whether two reports have the same issuer and trusted authorities.
+// Equal reports whether two reports have the same issuer and trusted CAs.
 func (h *Holding) Equal(other *Holding) bool {
 	return h.Issuer == other.Issuer && slices.Equal(h.Trusts, other.Trusts)
 }
 
-// Authorities returns the authorities that machines trust, by fingerprint.
+// Authorities returns the CAs that machines trust, by fingerprint.
 func (v *View) Authorities() iter.Seq[*Authority] { return v.authorities.Values("") }
 
-// Authority returns the authority that signs; false while the rack is being created.
+// Authority returns the CA that signs; false while the rack is being created.
 func (v *View) Authority() (*Authority, bool) {
 	for a := range v.Authorities() {
 		if a.Active {
@@ -65,12 +65,12 @@ func (v *View) Authority() (*Authority, bool) {
 	return nil, false
 }
 
-// AuthorityWith returns the authority with a fingerprint.
+// AuthorityWith returns the CA with a fingerprint.
 func (v *View) AuthorityWith(fingerprint string) (*Authority, bool) {
 	return v.authorities.Get(fingerprint)
 }
 
-// Replacing returns the new and the old authority during a replacement; false if there is none.
+// Replacing returns the new and the old CA during a replacement; false if there is none.
 func (v *View) Replacing() (comes, goes *Authority, ok bool) {
 	var added, signs, leaves *Authority
 	for a := range v.Authorities() {
@@ -95,7 +95,7 @@ func (v *View) Replacing() (comes, goes *Authority, ok bool) {
 // Holding returns the last report of a machine, "node/<id>" or "server/<id>".
 func (v *View) Holding(machine string) (*Holding, bool) { return v.holdings.Get(machine) }
 
-// Trusted returns the fingerprints of the authorities that machines should trust, sorted.
+// Trusted returns the fingerprints of the CAs that machines should trust, sorted.
 func (v *View) Trusted() []string {
 	var out []string
 	for a := range v.Authorities() {
@@ -110,16 +110,16 @@ func (c *change) eraseAuthority(fingerprint string) { drop(c, &c.authorities, fi
 
 func (c *change) saveHolding(h Holding) { put(c, &c.holdings, h.Machine, &h) }
 
-// Commands about certificate authorities.
+// Commands about CAs.
 type (
-	// PutAuthority stores an authority: the first of a rack, which is active, or its replacement, which is not yet
+	// PutAuthority stores a CA: the first of a rack, which is active, or its replacement, which is not yet
 	// active. There are never more than two.
 	PutAuthority struct{ Authority Authority }
-	// SwitchAuthority makes an added authority sign, in place of the current one.
+	// SwitchAuthority makes an added CA sign, in place of the current one.
 	SwitchAuthority struct{ Fingerprint string }
-	// LeaveBehind names machines that the replacement of the authority does not wait for.
+	// LeaveBehind names machines that the replacement of the CA does not wait for.
 	LeaveBehind struct{ Machines []string }
-	// RemoveAuthority ends the trust in an authority that is not active. Left describes the machines that have not
+	// RemoveAuthority ends the trust in a CA that is not active. Left describes the machines that have not
 	// switched to the new one.
 	RemoveAuthority struct {
 		Fingerprint string
@@ -154,7 +154,7 @@ func (c *change) onRecord(machine string) bool {
 	return role == "node" && node || role == "server" && server
 }
 
-// putAuthority stores the first authority of the rack, or the one that replaces it.
+// putAuthority stores the first CA of the rack, or the one that replaces it.
 func (c *change) putAuthority(a Authority) *api.Error {
 	signs, replaces := c.Authority()
 	switch {
@@ -184,7 +184,7 @@ func (c *change) putAuthority(a Authority) *api.Error {
 	return nil
 }
 
-// switchAuthority makes an added authority sign.
+// switchAuthority makes an added CA sign.
 func (c *change) switchAuthority(fingerprint string) *api.Error {
 	next, ok := c.AuthorityWith(fingerprint)
 	if !ok {
@@ -205,7 +205,7 @@ func (c *change) switchAuthority(fingerprint string) *api.Error {
 	return nil
 }
 
-// leaveBehind names machines that the replacement of the authority does not wait for.
+// leaveBehind names machines that the replacement of the CA does not wait for.
 func (c *change) leaveBehind(machines []string) *api.Error {
 	comes, _, ok := c.Replacing()
 	switch {
@@ -221,7 +221,7 @@ func (c *change) leaveBehind(machines []string) *api.Error {
 	return nil
 }
 
-// removeAuthority ends the trust in an authority. Left are the machines that have not switched to the new one.
+// removeAuthority ends the trust in a CA. Left are the machines that have not switched to the new one.
 func (c *change) removeAuthority(fingerprint string, left []string) *api.Error {
 	a, ok := c.AuthorityWith(fingerprint)
 	switch {

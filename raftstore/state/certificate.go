@@ -26,7 +26,7 @@ type Certificate struct {
 	// Renew is when the rack requests the next one.
 	Renew time.Time `json:",omitzero"`
 	// Problem says why the last request failed, and Next is when the rack tries again. Failures counts those in a row for
-	// which it asked the authority.
+	// which it asked the CA.
 	Problem  string    `json:",omitempty"`
 	Failures int       `json:",omitempty"`
 	Next     time.Time `json:",omitzero"`
@@ -51,7 +51,7 @@ func (r *Certificate) Due() time.Time {
 	return r.Renew
 }
 
-// CertificateOrder is an open order at an authority. Any leader can continue it.
+// CertificateOrder is an open order at a CA. Any leader can continue it.
 type CertificateOrder struct {
 	URL     string
 	Account string // URL of the account that has ordered
@@ -73,7 +73,7 @@ type (
 	FailCertificate struct {
 		Host, Problem string
 		Next          time.Time
-		// Asked means that the authority was asked, which it limits.
+		// Asked means that the CA was asked, which it limits.
 		Asked bool `json:",omitempty"`
 		// Ended means that nothing can come of the order any more.
 		Ended bool `json:",omitempty"`
@@ -91,7 +91,7 @@ type (
 		Host       string
 		Challenges []api.Challenge
 	}
-	// PutCertifier sets the authority, or stores what has become of the rack's account there.
+	// PutCertifier sets the CA, or stores what has become of the rack's account there.
 	PutCertifier struct{ Certifier Certifier }
 	// RemoveCertifier ends the requests. Certificates stay until they expire.
 	RemoveCertifier struct{}
@@ -122,7 +122,7 @@ func (RemoveDNSProvider) Type() string { return "remove_dns_provider" }
 func (PutTicketKeys) Type() string     { return "put_ticket_keys" }
 func (UseCertificate) Type() string    { return "use_certificate" }
 
-// challenges are the open questions of authorities about a host name.
+// challenges are the open questions of CAs about a host name.
 type challenges struct{ List []api.Challenge }
 
 // theCertifier and theTicketKeys are the keys of the only records in their tables.
@@ -142,7 +142,7 @@ func (v *View) Certificate(id string) (*Certificate, bool) {
 // CertificateIDs returns the IDs of all certificates.
 func (v *View) CertificateIDs() []string { return v.certificates.Keys() }
 
-// Challenges returns the open questions of authorities about a host name.
+// Challenges returns the open questions of CAs about a host name.
 func (v *View) Challenges(host string) []api.Challenge {
 	if q, ok := v.challenges.Get(host); ok {
 		return q.List
@@ -174,7 +174,7 @@ func (c *change) eraseCertificate(id string) { drop(c, &c.certificates, id) }
 
 func (c *change) saveTicketKeys(r TicketKeys) { put(c, &c.ticketKeys, theTicketKeys, &r) }
 
-// saveChallenges replaces the open questions of authorities about a host name.
+// saveChallenges replaces the open questions of CAs about a host name.
 func (c *change) saveChallenges(host string, list []api.Challenge) {
 	if len(list) == 0 {
 		drop(c, &c.challenges, host)

@@ -8,21 +8,21 @@ import (
 	"slipway/api"
 )
 
-// Certifier is the authority outside the rack that signs certificates, and the rack's account there.
+// Certifier is the CA outside the rack that signs certificates, and the rack's account there.
 type Certifier struct {
 	api.CertificateAuthority
 	// Account is the URL of the account, "" until the first request. Sealed has its key and the binding key, encrypted
 	// with the servers' keyring.
 	Account string `json:",omitempty"`
 	Sealed  []byte
-	// Told is the e-mail address that the authority knows.
+	// Told is the e-mail address that the CA knows.
 	Told string `json:",omitempty"`
 }
 
 // CertifierSecrets are the secrets of a Certifier.
 type CertifierSecrets struct {
 	AccountKey string // PEM, "" until the first request
-	// BindingKey is the key of the account at the authority that the rack's account is bound to, if there is one.
+	// BindingKey is the key of the account at the CA that the rack's account is bound to, if there is one.
 	BindingKey string
 }
 
@@ -32,7 +32,7 @@ type DNSProvider struct {
 	Sealed []byte // the values of its variables, encrypted with the servers' keyring
 }
 
-// Certifier returns the authority that signs certificates.
+// Certifier returns the CA that signs certificates.
 func (v *View) Certifier() (*Certifier, bool) { return v.certifier.Get(theCertifier) }
 
 // DNSProvider returns a DNS provider.
@@ -59,7 +59,7 @@ func (c *change) putCertifier(cmd PutCertifier) *api.Error {
 	old, known := c.Certifier()
 	if known && r.Account != "" && old.Directory == r.Directory && (old.Account != r.Account || old.Told != r.Told) {
 		r.Changed = old.Changed
-		c.saveCertifier(r) // the rack has created the account, or told the authority the address
+		c.saveCertifier(r) // the rack has created the account, or told the CA the address
 		return nil
 	}
 	r.Changed = c.at
@@ -69,8 +69,8 @@ func (c *change) putCertifier(cmd PutCertifier) *api.Error {
 	return nil
 }
 
-// retryCertificates makes the rack try all failed requests again. From a new authority, it requests every certificate
-// anew: the old one may have been the authority for tests, which clients do not trust.
+// retryCertificates makes the rack try all failed requests again. From a new CA, it requests every certificate
+// anew: the old one may have been the CA for tests, which clients do not trust.
 func (c *change) retryCertificates(anew bool) {
 	for _, r := range slices.Collect(c.Certificates()) {
 		if !r.Automatic || r.Next.IsZero() && !anew {

@@ -7,23 +7,23 @@ import (
 	"slipway/api"
 )
 
-// DrainsMax is the maximum number of drains. Every node runs all of them.
+// DrainsMax is the maximum number of log drains. Every node runs all of them.
 const DrainsMax = 20
 
-// LogDrain sends the lines of apps to a target outside the rack. Name, App and URL are as in api.Drain.
+// LogDrain sends the logs of apps to a target outside the rack. Name, App and URL are as in api.Drain.
 type LogDrain struct {
 	Name    string
 	App     api.AppName `json:",omitempty"`
 	URL     string
-	Rack    bool      `json:",omitempty" since:"7"` // also sends the lines of servers, agents and routers
+	Rack    bool      `json:",omitempty" since:"7"` // also sends the logs of servers, agents and routers
 	Sealed  []byte    // the api.DrainTarget, encrypted with the servers' keyring
-	Created time.Time // set by Apply, as Version, which changes with the drain
+	Created time.Time // set by Apply, as Version, which changes with the log drain
 	Version uint64
 }
 
-// Commands about drains.
+// Commands about log drains.
 type (
-	// PutLogDrain stores a drain. It replaces the one with the same name, whose place in the logs it keeps.
+	// PutLogDrain stores a log drain. It replaces the one with the same name, whose place in the logs it keeps.
 	PutLogDrain    struct{ Drain LogDrain }
 	RemoveLogDrain struct{ Name string }
 )
@@ -32,13 +32,13 @@ type (
 func (PutLogDrain) Type() string    { return "put_drain" }
 func (RemoveLogDrain) Type() string { return "remove_drain" }
 
-// Drain returns a drain.
+// Drain returns a log drain.
 func (v *View) Drain(name string) (*LogDrain, bool) { return v.drains.Get(name) }
 
-// DrainNames returns the names of all drains.
+// DrainNames returns the names of all log drains.
 func (v *View) DrainNames() []string { return v.drains.Keys() }
 
-// Drains returns the drains, by name.
+// Drains returns the log drains, by name.
 func (v *View) Drains() iter.Seq[*LogDrain] { return v.drains.Values("") }
 
 func (c *change) saveDrain(r LogDrain) { put(c, &c.drains, r.Name, &r) }

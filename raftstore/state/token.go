@@ -18,7 +18,7 @@ type Token struct {
 	Hash    []byte // SHA-256 of the secret
 	Created time.Time
 	Expires time.Time // zero for never
-	// Pins is the fingerprint of the authority that a join token names; "" in all others.
+	// Pins is the fingerprint of the CA that a join token names; "" in all others.
 	Pins string `json:",omitempty"`
 	// Lives are the apps that the names in Apps mean, also deleted ones. Apply sets them.
 	Lives []appLife `json:",omitempty" since:"12"`

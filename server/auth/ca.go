@@ -34,7 +34,7 @@ type CA struct {
 	pem  []byte
 }
 
-// NewCA creates an authority for a rack.
+// NewCA creates a CA for a rack.
 func NewCA(rack string, now time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -43,7 +43,7 @@ func NewCA(rack string, now time.Time) (*CA, error) {
 	template := &x509.Certificate{
 		SerialNumber: serial(), Subject: pkix.Name{CommonName: "slipway rack " + rack},
 		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(caLife),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 1, // 1 for the cross-signed authorities of CrossSign
+		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 1, // 1 for the cross-signed CAs of CrossSign
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
@@ -57,7 +57,7 @@ func NewCA(rack string, now time.Time) (*CA, error) {
 	return &CA{cert: cert, key: key, pem: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}, nil
 }
 
-// ParseCA reads an authority from the results of PEM and KeyPEM.
+// ParseCA reads a CA from the results of PEM and KeyPEM.
 func ParseCA(certPEM, keyPEM []byte) (*CA, error) {
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
@@ -79,7 +79,7 @@ func (c *CA) KeyPEM() ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
-// PEM returns the certificate of the authority.
+// PEM returns the certificate of the CA.
 func (c *CA) PEM() []byte { return bytes.Clone(c.pem) }
 
 // Pool returns a pool that contains only this CA.
@@ -92,7 +92,7 @@ func (c *CA) Pool() *x509.CertPool {
 // Fingerprint returns the SHA-256 of the certificate in hex, for people to compare.
 func (c *CA) Fingerprint() string { return machine.Fingerprint(c.cert) }
 
-// CrossSign cross-signs another authority and returns the certificate in PEM. Whoever trusts c then also trusts what
+// CrossSign cross-signs another CA and returns the certificate in PEM. Whoever trusts c then also trusts what
 // next signs, until c expires.
 func (c *CA) CrossSign(next *CA) ([]byte, error) {
 	template := &x509.Certificate{

@@ -1,4 +1,4 @@
-// Package auth decides who may call what on a server, and contains the certificate authority of the rack.
+// Package auth decides who may call what on a server, and contains the CA of the rack.
 //
 // Users authenticate with the secret of a token, and machines with their certificate. The rack stores only SHA-256
 // hashes of secrets. All authorisation is in the interceptors: they identify the caller, look up the method in one

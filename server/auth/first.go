@@ -12,7 +12,7 @@ import (
 	"slipway/internal/durable"
 )
 
-// These files hold the authority of a new rack until the replicated state has it.
+// These files hold the CA of a new rack until the replicated state has it.
 const (
 	firstCert = "ca.crt"
 	firstKey  = "ca.key"
@@ -27,7 +27,7 @@ type Keys interface {
 // firstSealedAs binds the key to its file.
 var firstSealedAs = []byte("new authority")
 
-// Keep writes the authority of a new rack to a directory, with its key encrypted.
+// Keep writes the CA of a new rack to a directory, with its key encrypted.
 func (c *CA) Keep(dir string, keys Keys) error {
 	key, err := c.KeyPEM()
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"slipway/raftstore/keyring"
 )
 
-// TestTheFirstAuthority: the key of a new rack's authority is never on the disk in plain text. A first start that an
+// TestTheFirstAuthority: the key of a new rack's CA is never on the disk in plain text. A first start that an
 // older version has begun goes on.
 func TestTheFirstAuthority(t *testing.T) {
 	dir := t.TempDir()

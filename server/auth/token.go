@@ -128,7 +128,7 @@ type Guard struct {
 func NewGuard(store Store, now func() time.Time) *Guard { return &Guard{store: store, now: now} }
 
 // Check sets an additional check of machines, which runs on every use of their connection: a connection can outlive
-// the trust in the authority that signed its certificate.
+// the trust in the CA that signed its certificate.
 func (g *Guard) Check(check func(tls.ConnectionState) error) { g.check = check }
 
 // Identify returns the owner of a secret. An unknown or expired one is an error with the code denied.

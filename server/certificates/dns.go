@@ -115,7 +115,7 @@ func (d *DNS) program(path string) (string, error) {
 	return path, nil
 }
 
-// Add adds the answer to the question of an authority about a host. Other records with the same name stay, except with
+// Add adds the answer to the question of a CA about a host. Other records with the same name stay, except with
 // rfc2136, which replaces them.
 func (p *zoneProvider) Add(ctx context.Context, host, token, answer string) error {
 	if p.program != "" {

@@ -78,7 +78,7 @@ func (s *zoneSolver) present(ctx context.Context, q acme.Challenge) error {
 	return nil
 }
 
-// wait waits until all name servers of the domain have the record. Authorities ask them.
+// wait waits until all name servers of the domain have the record. CAs ask them.
 func (s *zoneSolver) wait(ctx context.Context, q acme.Challenge) error {
 	ctx, cancel := context.WithTimeout(ctx, s.spread)
 	defer cancel()

@@ -24,7 +24,7 @@ const (
 	checkMax = 5 * time.Second
 )
 
-// resolve returns the addresses of a host. An authority can reach no others.
+// resolve returns the addresses of a host. A CA can reach no others.
 func (r *runner) resolve(ctx context.Context, v *state.View, host string) ([]netip.Addr, error) {
 	all, err := domains.Addresses(ctx, r.Resolver, host)
 	if err == nil && len(all) == 0 {
@@ -33,17 +33,17 @@ func (r *runner) resolve(ctx context.Context, v *state.View, host string) ([]net
 	return all, err
 }
 
-// solver answers the question of an authority.
+// solver answers the question of a CA.
 type solver interface {
-	// present gives the answer to those whom the authority asks.
+	// present gives the answer to those whom the CA asks.
 	present(ctx context.Context, q acme.Challenge) error
-	// wait waits until the authority will get the answer.
+	// wait waits until the CA will get the answer.
 	wait(ctx context.Context, q acme.Challenge) error
 	// cleanUp removes the answer, also after a request that took too long.
 	cleanUp(q acme.Challenge)
 }
 
-// solver chooses how to prove a name. It returns an error if something is in the way that the authority need not find
+// solver chooses how to prove a name. It returns an error if something is in the way that the CA need not find
 // out.
 func (r *runner) solver(
 	term, ctx context.Context, v *state.View, old *state.Certificate,
@@ -95,7 +95,7 @@ func (s *routersSolver) wait(ctx context.Context, q acme.Challenge) error {
 	return s.check(ctx, v, q)
 }
 
-// check asks for the answer as the authority will, and returns an error if something else answers. It cannot tell if
+// check asks for the answer as the CA will, and returns an error if something else answers. It cannot tell if
 // the rack does not reach itself from inside, or if it is sent somewhere else: it does not follow, because the owner of
 // a domain could send it to any address in the rack's network.
 func (s *routersSolver) check(ctx context.Context, v *state.View, q acme.Challenge) error {

@@ -21,10 +21,10 @@ import (
 	"slipway/raftstore/state"
 )
 
-// tellAgain is the wait before an authority is told a new e-mail address again after an error.
+// tellAgain is the wait before a CA is told a new e-mail address again after an error.
 const tellAgain = time.Hour
 
-// acmeClient is the client of an authority. It remembers how long the authority wants to be left alone.
+// acmeClient is the client of a CA. It remembers how long the CA wants to be left alone.
 type acmeClient struct {
 	*acme.Client
 	transport *http.Transport
@@ -32,11 +32,11 @@ type acmeClient struct {
 	allowed   time.Time
 	// limited means that it has refused because of a limit, and not said for how long.
 	limited bool
-	// away means that the last request got no answer, or an error of the authority itself.
+	// away means that the last request got no answer, or an error of the CA itself.
 	away bool
 }
 
-// newClient returns a client for the authority in the state.
+// newClient returns a client for the CA in the state.
 func (r *runner) newClient(c *state.Certifier) (*acmeClient, error) {
 	a := &acmeClient{transport: http.DefaultTransport.(*http.Transport).Clone(), now: r.Now}
 	if c.Roots != "" {
@@ -56,7 +56,7 @@ func (r *runner) newClient(c *state.Certifier) (*acmeClient, error) {
 
 func (a *acmeClient) close() { a.transport.CloseIdleConnections() }
 
-// RoundTrip sends a request, and remembers when the authority allows the next one.
+// RoundTrip sends a request, and remembers when the CA allows the next one.
 func (a *acmeClient) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := a.transport.RoundTrip(req)
 	a.away = err != nil || res.StatusCode >= http.StatusInternalServerError
@@ -74,7 +74,7 @@ func (a *acmeClient) RoundTrip(req *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// account returns the rack's account at the authority, and creates it if there is none.
+// account returns the rack's account at the CA, and creates it if there is none.
 func (r *runner) account(ctx context.Context, a *acmeClient, c *state.Certifier) (acme.Account, error) {
 	if c.Account != "" {
 		secrets, err := r.Secrets.Certifier(c)
@@ -127,7 +127,7 @@ func (r *runner) register(
 	return account, ctx.Err()
 }
 
-// contact returns the e-mail address of an account, as authorities want it.
+// contact returns the e-mail address of an account, as CAs want it.
 func contact(c *state.Certifier) []string {
 	if c.Email == "" {
 		return []string{}
@@ -135,7 +135,7 @@ func contact(c *state.Certifier) []string {
 	return []string{"mailto:" + c.Email}
 }
 
-// tell tells the authority the new e-mail address of the rack's account.
+// tell tells the CA the new e-mail address of the rack's account.
 func (r *runner) tell(ctx context.Context, v *state.View) {
 	c, _ := v.Certifier() // without one, there is no address
 	limited, cancel := context.WithTimeout(ctx, 2*r.patience)

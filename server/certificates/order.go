@@ -19,8 +19,8 @@ import (
 	"slipway/server/steps/certificates"
 )
 
-// order is an open order at an authority. It is in the state before anything is done with it, so that a new leader
-// continues it: authorities limit how many certificates they sign for a name.
+// order is an open order at a CA. It is in the state before anything is done with it, so that a new leader
+// continues it: CAs limit how many certificates they sign for a name.
 type order struct {
 	acme.Order
 	*acmeClient
@@ -28,7 +28,7 @@ type order struct {
 	key     crypto.Signer // of the certificate
 }
 
-// errWrong means that the authority returned a certificate that cannot be used.
+// errWrong means that the CA returned a certificate that cannot be used.
 var errWrong = errors.New("the CA returned a wrong certificate")
 
 // order continues the order for a name, or orders a certificate if there is none.
@@ -76,7 +76,7 @@ func (r *runner) continued(
 	}
 	o.Order, err = a.GetOrder(ctx, account, acme.Order{Location: old.Order.URL})
 	if problem, ok := refusal(err); ok && problem.Type != acme.ProblemTypeRateLimited {
-		return nil, nil // the authority has forgotten it
+		return nil, nil // the CA has forgotten it
 	}
 	if err != nil {
 		return nil, fmt.Errorf("ask for the order of %s: %w", old.ID, err)
@@ -90,17 +90,17 @@ func (r *runner) continued(
 	return o, nil
 }
 
-// life returns how long the certificate of a name should be valid; 0 leaves it to the authority.
+// life returns how long the certificate of a name should be valid; 0 leaves it to the CA.
 func (r *runner) life(host string) time.Duration { return certificates.Life(r.Store.View(), host) }
 
-// place orders a certificate. Renewals name the old one, which frees them from limits. If the authority refuses what
+// place orders a certificate. Renewals name the old one, which frees them from limits. If the CA refuses what
 // is optional, it gets an order without that.
 func place(
 	ctx context.Context, a *acmeClient, account acme.Account, old *state.Certificate, life time.Duration,
 ) (acme.Order, error) {
 	wish := acme.Order{Identifiers: []acme.Identifier{{Type: "dns", Value: old.ID}}}
 	if cert := leaf(old.Chain); cert != nil {
-		wish.Replaces, _ = acme.ARIUniqueIdentifier(cert) // not every authority gives its certificates one
+		wish.Replaces, _ = acme.ARIUniqueIdentifier(cert) // not every CA gives its certificates one
 	}
 	if life > 0 {
 		end := a.now().Add(life).UTC().Truncate(time.Second)
@@ -124,7 +124,7 @@ func place(
 	}
 }
 
-// prove answers the questions of the authority about the name, each in one way.
+// prove answers the questions of the CA about the name, each in one way.
 func (o *order) prove(ctx context.Context, way api.ChallengeType, s solver) error {
 	for _, url := range o.Authorizations {
 		authz, err := o.GetAuthorization(ctx, o.account, url)
@@ -147,7 +147,7 @@ func (o *order) prove(ctx context.Context, way api.ChallengeType, s solver) erro
 	return nil
 }
 
-// answer answers one question, and waits until the authority has checked that. If the last leader has asked it to, it
+// answer answers one question, and waits until the CA has checked that. If the last leader has asked it to, it
 // is not asked again.
 func (o *order) answer(ctx context.Context, authz acme.Authorization, q acme.Challenge, s solver) error {
 	defer s.cleanUp(q)
@@ -166,7 +166,7 @@ func (o *order) answer(ctx context.Context, authz acme.Authorization, q acme.Cha
 	return err
 }
 
-// fetch lets the authority sign the certificate, if it has not yet, and returns it.
+// fetch lets the CA sign the certificate, if it has not yet, and returns it.
 func (o *order) fetch(ctx context.Context, host string) (acme.Certificate, error) {
 	if o.Status != acme.StatusValid {
 		csr, err := acmez.NewCSR(o.key, []string{host})

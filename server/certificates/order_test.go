@@ -12,8 +12,8 @@ import (
 	"slipway/e2e/edge/acmetest"
 )
 
-// loss takes the leader away when the authority gets its nth request, before or after the authority has handled it, and
-// counts what the authority has accepted.
+// loss takes the leader away when the CA gets its nth request, before or after the CA has handled it, and
+// counts what the CA has accepted.
 type loss struct {
 	at       int32
 	after    bool
@@ -58,7 +58,7 @@ func (l *loss) before(next http.Handler) http.Handler {
 	})
 }
 
-// TestLeaderIsLost: whenever the leader is lost during a request, the next one continues it. The authority signs one
+// TestLeaderIsLost: whenever the leader is lost during a request, the next one continues it. The CA signs one
 // certificate, and gets one order. Only if its answer to the order was lost, nobody knows that order. It refuses some
 // requests with a right nonce, so that which one is lost depends on chance.
 func TestLeaderIsLost(t *testing.T) {

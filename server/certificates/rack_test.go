@@ -26,7 +26,7 @@ import (
 	"slipway/server/control"
 )
 
-// rack is a state in memory with one node, whose router answers the questions of an authority.
+// rack is a state in memory with one node, whose router answers the questions of a CA.
 type rack struct {
 	t       *testing.T
 	secrets *control.Secrets
@@ -129,13 +129,13 @@ func (r *rack) serveTLS() {
 			return
 		}
 		go func() {
-			_ = conn.(*tls.Conn).Handshake() // the authority says what it thinks of it
+			_ = conn.(*tls.Conn).Handshake() // the CA says what it thinks of it
 			conn.Close()
 		}()
 	}
 }
 
-// startCA starts an authority that asks the router, and tells the rack to use it.
+// startCA starts a CA that asks the router, and tells the rack to use it.
 func (r *rack) startCA(cfg acmetest.Config) *acmetest.Authority {
 	r.t.Helper()
 	cfg.DNS, cfg.HTTPPort = r.dns, r.router.Listener.Addr().(*net.TCPAddr).Port

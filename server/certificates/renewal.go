@@ -8,7 +8,7 @@ import (
 	"slipway/server/steps"
 )
 
-// The authority is asked in these intervals whether a certificate must be renewed sooner, for example because it will
+// The CA is asked in these intervals whether a certificate must be renewed sooner, for example because it will
 // be revoked. It may name another interval.
 const (
 	askEvery = 6 * time.Hour
@@ -16,7 +16,7 @@ const (
 	askMax   = 24 * time.Hour
 )
 
-// nextAsk returns the valid certificate that the authority is asked about next, and when.
+// nextAsk returns the valid certificate that the CA is asked about next, and when.
 func (r *runner) nextAsk(valid []string) (host string, at time.Time) {
 	for _, h := range valid {
 		if next := r.ask[h]; host == "" || next.Before(at) {
@@ -26,7 +26,7 @@ func (r *runner) nextAsk(valid []string) (host string, at time.Time) {
 	return host, at
 }
 
-// askRenewal asks the authority when it wants a certificate to be renewed, and renews it if that is now. Errors do not
+// askRenewal asks the CA when it wants a certificate to be renewed, and renews it if that is now. Errors do not
 // matter: the certificate has a time for its renewal.
 func (r *runner) askRenewal(ctx context.Context, v *state.View, host string) {
 	now := r.Now()

@@ -70,20 +70,20 @@ func (r *runner) request(ctx context.Context, v *state.View, host string) {
 	r.put(ctx, failure)
 }
 
-// postpone records what is in the way of a name before the authority has checked anything.
+// postpone records what is in the way of a name before the CA has checked anything.
 func (r *runner) postpone(ctx context.Context, old *state.Certificate, err error) {
 	if ctx.Err() == nil {
 		r.put(ctx, state.FailCertificate{Host: old.ID, Problem: err.Error(), Next: r.soon(old)})
 	}
 }
 
-// soon counts a failure that no limit of the authority counts, and returns when to try again.
+// soon counts a failure that no limit of the CA counts, and returns when to try again.
 func (r *runner) soon(old *state.Certificate) time.Time {
 	r.unresolved[old.ID]++
 	return afterObstacle(old, r.unresolved[old.ID]-1, r.Now())
 }
 
-// obtain gets a certificate. The account is created before the first order, and again if the authority has lost it.
+// obtain gets a certificate. The account is created before the first order, and again if the CA has lost it.
 func (r *runner) obtain(
 	ctx context.Context, a *acmeClient, c *state.Certifier, old *state.Certificate, way api.ChallengeType, s solver,
 ) (state.Certificate, error) {
@@ -155,7 +155,7 @@ func (r *runner) certificate(host string, got acme.Certificate, key crypto.Signe
 	return c, r.Secrets.SealCertificate(&c, text)
 }
 
-// renewal returns when to renew a certificate: when its authority says, else after two thirds of its life. A time right
+// renewal returns when to renew a certificate: when its CA says, else after two thirds of its life. A time right
 // after the start would order certificates without end.
 func renewal(cert *x509.Certificate, info *acme.RenewalInfo) time.Time {
 	life := cert.NotAfter.Sub(cert.NotBefore)
@@ -165,7 +165,7 @@ func renewal(cert *x509.Certificate, info *acme.RenewalInfo) time.Time {
 	return cert.NotBefore.Add(life * 2 / 3)
 }
 
-// refusal returns the answer of an authority that refused something.
+// refusal returns the answer of a CA that refused something.
 func refusal(err error) (acme.Problem, bool) {
 	var problem acme.Problem
 	var inOrder *acme.Problem
@@ -175,7 +175,7 @@ func refusal(err error) (acme.Problem, bool) {
 	return problem, errors.As(err, &problem)
 }
 
-// explain says why there is no certificate, with the whole text of the authority.
+// explain says why there is no certificate, with the whole text of the CA.
 func explain(c *state.Certifier, err error) string {
 	var slow interface{ Timeout() bool }
 	problem, refused := refusal(err)

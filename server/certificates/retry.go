@@ -6,13 +6,13 @@ import (
 	"slipway/raftstore/state"
 )
 
-// delays are the waits after refusals in a row. Authorities allow 5 an hour for a name; this is 3 in the first hour.
+// delays are the waits after refusals in a row. CAs allow 5 an hour for a name; this is 3 in the first hour.
 var delays = []time.Duration{time.Minute, 10 * time.Minute, 100 * time.Minute, 24 * time.Hour}
 
 const (
-	// limitedFor is how long a name waits after an authority refused it because of a limit, without saying for how long.
+	// limitedFor is how long a name waits after a CA refused it because of a limit, without saying for how long.
 	limitedFor = time.Hour
-	// unresolvedMax is the longest wait after a failure for which the authority has checked nothing.
+	// unresolvedMax is the longest wait after a failure for which the CA has checked nothing.
 	unresolvedMax = 10 * time.Minute
 	// refusedMin and unresolvedMin are how short the waits get near the end of a certificate. With the first, the rack
 	// stays below 5 refusals an hour.
@@ -22,7 +22,7 @@ const (
 	waitMin = 5 * time.Second
 )
 
-// afterRefusal returns when to try again after a failure that the authority may count. limited means that it has
+// afterRefusal returns when to try again after a failure that the CA may count. limited means that it has
 // refused because of a limit.
 func afterRefusal(c *state.Certificate, limited bool, now time.Time) time.Time {
 	wait := delays[min(c.Failures, len(delays)-1)]
@@ -32,7 +32,7 @@ func afterRefusal(c *state.Certificate, limited bool, now time.Time) time.Time {
 	return now.Add(inTime(c, wait, refusedMin, now))
 }
 
-// afterObstacle returns when to try again if the authority is away, or was not asked. before is how often that has
+// afterObstacle returns when to try again if the CA is away, or was not asked. before is how often that has
 // happened in a row.
 func afterObstacle(c *state.Certificate, before int, now time.Time) time.Time {
 	return now.Add(inTime(c, min(time.Minute<<min(before, 10), unresolvedMax), unresolvedMin, now))

@@ -40,7 +40,7 @@ func TestTroubleThatEndsInTime(t *testing.T) {
 	}
 }
 
-// TestAuthorityAway: an authority that is away from the time of the renewal until shortly before the end of the
+// TestAuthorityAway: a CA that is away from the time of the renewal until shortly before the end of the
 // certificate costs no certificate, and its absence does not count as refusals.
 func TestAuthorityAway(t *testing.T) {
 	t.Parallel()

@@ -33,7 +33,7 @@ type Secrets interface {
 
 // Zones changes TXT records at one DNS provider.
 type Zones interface {
-	// Add adds the answer to the question of an authority about a host, and Remove removes it.
+	// Add adds the answer to the question of a CA about a host, and Remove removes it.
 	Add(ctx context.Context, host, token, answer string) error
 	Remove(ctx context.Context, host, token, answer string) error
 	// Missing says which name servers of the host do not have the answer yet; "" if all do.
@@ -51,7 +51,7 @@ type Config struct {
 	Zones func(provider string, variables map[string]string) (Zones, error)
 	Now   func() time.Time
 	Log   *slog.Logger
-	// patience is how long the authority may take for an answer, spread how long name servers may take to get a record,
+	// patience is how long the CA may take for an answer, spread how long name servers may take to get a record,
 	// and pause how long the loop rests after each step; 0 means the defaults.
 	patience, spread, pause time.Duration
 }
@@ -71,17 +71,17 @@ const (
 // runner is the loop of one leader.
 type runner struct {
 	Config
-	// unresolved counts, for each name, the failures in a row before the authority has checked anything.
+	// unresolved counts, for each name, the failures in a row before the CA has checked anything.
 	unresolved map[string]int
-	// ask is when to ask the authority again whether a certificate must be renewed sooner.
+	// ask is when to ask the CA again whether a certificate must be renewed sooner.
 	ask map[string]time.Time
-	// accountKey is the key of an account that is not stored yet, for the authority keyFor. A repeated request for the
+	// accountKey is the key of an account that is not stored yet, for the CA keyFor. A repeated request for the
 	// account with the same key returns the same account.
 	accountKey *ecdsa.PrivateKey
 	keyFor     string
 	// shown are the answers in DNS records, by host.
 	shown map[string]shown
-	// tellNext is when to tell the authority a new e-mail address after an error.
+	// tellNext is when to tell the CA a new e-mail address after an error.
 	tellNext time.Time
 }
 
@@ -144,7 +144,7 @@ func (r *runner) wait(ctx context.Context, after uint64, until time.Time) error 
 	return nil
 }
 
-// removeChallenges removes the questions that the last leader left, except those of open orders: the authority may be
+// removeChallenges removes the questions that the last leader left, except those of open orders: the CA may be
 // asking them now.
 func (r *runner) removeChallenges(ctx context.Context) {
 	v := r.Store.View()

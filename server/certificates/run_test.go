@@ -24,7 +24,7 @@ import (
 
 const host = "www.shop.test"
 
-// counter counts the requests to an authority, by path.
+// counter counts the requests to a CA, by path.
 type counter struct{ accounts, questions atomic.Int32 }
 
 func (c *counter) before(next http.Handler) http.Handler {
@@ -67,7 +67,7 @@ func verify(t *testing.T, r *rack, a *acmetest.Authority, c *state.Certificate) 
 	return string(chain[0].RawSubjectPublicKeyInfo)
 }
 
-// TestRenewal: a name gets a certificate, and another one with a new key before the first one ends. The authority can
+// TestRenewal: a name gets a certificate, and another one with a new key before the first one ends. The CA can
 // ask for it sooner.
 func TestRenewal(t *testing.T) {
 	t.Parallel()
@@ -110,7 +110,7 @@ func TestRenewal(t *testing.T) {
 	}
 }
 
-// TestNoRecord: a name without DNS does not reach the authority, which limits failures. It is tried again soon.
+// TestNoRecord: a name without DNS does not reach the CA, which limits failures. It is tried again soon.
 func TestNoRecord(t *testing.T) {
 	t.Parallel()
 	r, count := newRack(t), &counter{}
@@ -136,7 +136,7 @@ func TestNoRecord(t *testing.T) {
 	}
 }
 
-// TestRefusal: what the authority says is recorded in full, and the waits get longer. Other names get certificates.
+// TestRefusal: what the CA says is recorded in full, and the waits get longer. Other names get certificates.
 func TestRefusal(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
@@ -162,7 +162,7 @@ func TestRefusal(t *testing.T) {
 	}
 }
 
-// TestSilence: an authority that does not answer ends the request. The end of the leadership does not wait for it.
+// TestSilence: a CA that does not answer ends the request. The end of the leadership does not wait for it.
 func TestSilence(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
@@ -220,7 +220,7 @@ func TestNextLeader(t *testing.T) {
 	}
 }
 
-// TestLostAccount: an authority that does not know the account any more gets a new one.
+// TestLostAccount: a CA that does not know the account any more gets a new one.
 func TestLostAccount(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
@@ -249,7 +249,7 @@ func TestLostAccount(t *testing.T) {
 	}
 }
 
-// TestLimit: the rack waits as long as a limit of the authority lasts.
+// TestLimit: the rack waits as long as a limit of the CA lasts.
 func TestLimit(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)
@@ -275,7 +275,7 @@ func TestLimit(t *testing.T) {
 	}
 }
 
-// TestForeignAnswer: if the domain leads to something else, the authority is not asked to find out. The next request
+// TestForeignAnswer: if the domain leads to something else, the CA is not asked to find out. The next request
 // uses the other way, which may be free.
 func TestForeignAnswer(t *testing.T) {
 	t.Parallel()

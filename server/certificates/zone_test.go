@@ -50,7 +50,7 @@ func TestWildcard(t *testing.T) {
 	}
 }
 
-// TestLateRecord: the authority is not asked before the name servers have the record. The rack says which one does not,
+// TestLateRecord: the CA is not asked before the name servers have the record. The rack says which one does not,
 // and continues the same order with the same record.
 func TestLateRecord(t *testing.T) {
 	t.Parallel()
@@ -92,7 +92,7 @@ func TestProgramFails(t *testing.T) {
 	r.failed("*.shop.test", "exit status 3: no login")
 }
 
-// TestNewAddress: the authority gets a changed e-mail address.
+// TestNewAddress: the CA gets a changed e-mail address.
 func TestNewAddress(t *testing.T) {
 	t.Parallel()
 	r := newRack(t)

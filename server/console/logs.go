@@ -95,7 +95,7 @@ func (s *logSearch) split(text string) (out []segment) {
 	return append(out, segment{text[at:], false})
 }
 
-// showLogs shows the newest lines of an app that were searched for. Unless they end at a time, new ones follow.
+// showLogs shows the newest logs of an app that were searched for. Unless they end at a time, new ones follow.
 func showLogs(l *call) (*page, error) {
 	search, err := l.search()
 	if err != nil {

@@ -110,8 +110,8 @@ func (s *Server) expiry(v *state.View, seconds int64) (at time.Time, err error) 
 	return at, nil
 }
 
-// leaveToOthers removes from the services of a copy the host names and ports that other apps have: its manifest is that
-// of its origin.
+// leaveToOthers removes from the services of a clone the host names and ports that other apps have: its manifest is
+// that of its origin.
 func leaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
 	if a, ok := v.App(app); !ok || a.Origin == "" {
 		return

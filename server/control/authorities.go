@@ -13,7 +13,7 @@ import (
 	"slipway/server/steps/rotation"
 )
 
-// ListAuthorities describes the rack's certificate authorities, the one that signs first.
+// ListAuthorities describes the rack's CAs, the one that signs first.
 func (s *Server) ListAuthorities(ctx context.Context, _ *pb.ListAuthoritiesRequest) (*pb.Documents, error) {
 	v, err := s.read(ctx)
 	if err != nil {
@@ -22,7 +22,7 @@ func (s *Server) ListAuthorities(ctx context.Context, _ *pb.ListAuthoritiesReque
 	return documents(authorities(v), nil)
 }
 
-// RotateAuthority starts to replace the authority that signs, or continues a replacement without some machines.
+// RotateAuthority starts to replace the CA that signs, or continues a replacement without some machines.
 func (s *Server) RotateAuthority(ctx context.Context, r *pb.RotateAuthorityRequest) (*pb.Documents, error) {
 	v, err := s.read(ctx)
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *Server) RotateAuthority(ctx context.Context, r *pb.RotateAuthorityReque
 	return documents(authorities(s.cfg.Store.View()), nil)
 }
 
-// rotation returns the command that adds the new authority.
+// rotation returns the command that adds the new CA.
 func (s *Server) rotation(v *state.View) (state.Command, error) {
 	if s.cfg.NewAuthority == nil {
 		return nil, api.Errorf(api.CodeUnavailable, "this server cannot create a rack CA")
@@ -86,8 +86,8 @@ func checkSkippable(v *state.View, leave []string) error {
 	return nil
 }
 
-// authorities describes the rack's authorities, the one that signs first. The machines that a replacement waits for
-// are listed with the new authority.
+// authorities describes the rack's CAs, the one that signs first. The machines that a replacement waits for
+// are listed with the new CA.
 func authorities(v *state.View) (out []api.Authority) {
 	comes, _, _ := v.Replacing()
 	for a := range v.Authorities() {

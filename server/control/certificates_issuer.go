@@ -23,14 +23,14 @@ var acmeDirectories = map[string]string{
 	"staging":    "https://acme-staging-v02.api.letsencrypt.org/directory",
 }
 
-// certifierMax limits each text about an authority, in bytes.
+// certifierMax limits each text about a CA, in bytes.
 const certifierMax = 64 << 10
 
 func errNoACMECA(code api.Code) error {
 	return api.Errorf(code, "the rack requests no certificates; set an ACME CA with: slipway certs authority set")
 }
 
-// GetCertificateAuthority describes the authority that signs certificates for the domains of apps.
+// GetCertificateAuthority describes the CA that signs certificates for the domains of apps.
 func (s *Server) GetCertificateAuthority(
 	ctx context.Context, _ *pb.GetCertificateAuthorityRequest,
 ) (*pb.Document, error) {
@@ -45,7 +45,7 @@ func (s *Server) GetCertificateAuthority(
 	return document(r.CertificateAuthority, nil)
 }
 
-// PutCertificateAuthority sets the authority. It does not call it; the next request does.
+// PutCertificateAuthority sets the CA. It does not call it; the next request does.
 func (s *Server) PutCertificateAuthority(
 	ctx context.Context, r *pb.PutCertificateAuthorityRequest,
 ) (*pb.Document, error) {
@@ -77,8 +77,8 @@ func (s *Server) PutCertificateAuthority(
 	return s.GetCertificateAuthority(ctx, nil)
 }
 
-// certifier returns the record of an authority. The rack keeps its account if it has one there that is bound to the
-// same key: authorities limit new accounts, and some accept a binding only once.
+// certifier returns the record of a CA. The rack keeps its account if it has one there that is bound to the
+// same key: CAs limit new accounts, and some accept a binding only once.
 func (s *Server) certifier(v *state.View, a api.CertificateAuthority, key string) (state.Certifier, error) {
 	record, secrets := state.Certifier{CertificateAuthority: a}, state.CertifierSecrets{BindingKey: key}
 	if old, ok := v.Certifier(); ok && old.Directory == a.Directory && old.KeyID == a.KeyID {
@@ -103,7 +103,7 @@ func (s *Server) certifier(v *state.View, a api.CertificateAuthority, key string
 	return record, s.secrets.SealCertifier(&record, secrets)
 }
 
-// checkACMECA checks what the caller says about an authority.
+// checkACMECA checks what the caller says about a CA.
 func checkACMECA(a *api.CertificateAuthority) error {
 	for _, text := range []string{a.Directory, a.Email, a.Roots, a.KeyID} {
 		if len(text) > certifierMax {

@@ -98,7 +98,7 @@ type Stream = interface {
 // measure.
 const ServerNode = "server/"
 
-// Machines returns the nodes and servers that may have lines of the rack itself, sorted.
+// Machines returns the nodes and servers that may have logs of the rack itself, sorted.
 func Machines(v *state.View) (list []api.NodeID) {
 	for n := range v.Nodes() {
 		if n.Status == api.NodeReady {
@@ -160,7 +160,7 @@ type Config struct {
 	Members Members
 	// Backup writes all that is needed to restore the rack, encrypted; nil writes nothing.
 	Backup func(ctx context.Context, w io.Writer, passphrase string) error
-	// NewAuthority creates an authority to replace the one that signs; nil cannot.
+	// NewAuthority creates a CA to replace the one that signs; nil cannot.
 	NewAuthority func() (state.Authority, error)
 	// SpreadImage copies an image to the servers, and returns when a majority has it. It is nil for a rack with one
 	// server.

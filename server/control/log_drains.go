@@ -19,17 +19,18 @@ import (
 	"slipway/raftstore/state"
 )
 
-// Limits of the questions that nodes are asked about drains. A test waits longer, because it connects to the target.
+// Limits of the questions that nodes are asked about log drains. A test waits longer, because it connects to the
+// target.
 const (
 	drainAnswerMax = 3 * time.Second
 	drainTestMax   = 20 * time.Second
 	drainAsksMax   = 64 // at the same time
 )
 
-// drainTargetMax limits the URL, the headers and the roots of a drain together, in bytes. Every node gets them.
+// drainTargetMax limits the URL, the headers and the roots of a log drain together, in bytes. Every node gets them.
 const drainTargetMax = 64 << 10
 
-// ListDrains lists the drains, with what each node says about them.
+// ListDrains lists the log drains, with what each node says about them.
 func (s *Server) ListDrains(ctx context.Context, _ *pb.ListDrainsRequest) (*pb.Documents, error) {
 	v, err := s.read(ctx)
 	if err != nil {
@@ -47,7 +48,7 @@ func (s *Server) ListDrains(ctx context.Context, _ *pb.ListDrainsRequest) (*pb.D
 	return documents(list, nil)
 }
 
-// allDrains returns the drains that somebody added, and then those that come from manifests.
+// allDrains returns the log drains that somebody added, and then those that come from manifests.
 func allDrains(v *state.View) []api.Drain {
 	list := []api.Drain{}
 	for r := range v.Drains() {
@@ -63,15 +64,15 @@ func allDrains(v *state.View) []api.Drain {
 	return list
 }
 
-// drainAnswer is what a node says about its drains, by name.
+// drainAnswer is what a node says about its log drains, by name.
 type drainAnswer struct {
 	node   *api.Node
 	drains map[string]api.DrainCounts
 	err    error
 }
 
-// askAboutDrains asks all nodes for what their drains have done. With test, they send a line through the drain of that
-// name, and answer only for it.
+// askAboutDrains asks all nodes for what their log drains have done. With test, they send a line through the log drain
+// of that name, and answer only for it.
 func (s *Server) askAboutDrains(ctx context.Context, v *state.View, test string, limit time.Duration) []drainAnswer {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -102,7 +103,7 @@ func (s *Server) askAboutDrains(ctx context.Context, v *state.View, test string,
 	return answers
 }
 
-// drainServers returns the servers to ask, as nodes. They run the drains that send their own lines.
+// drainServers returns the servers to ask, as nodes. They run the log drains that send their own lines.
 func drainServers(v *state.View) (list []drainAnswer) {
 	for s := range v.Servers() {
 		list = append(list,
@@ -128,7 +129,7 @@ func (s *Server) askNodeAboutDrains(
 	return pb.Unmarshal[map[string]api.DrainCounts](f.GetAnswer())
 }
 
-// drainStatuses returns the answers about one drain, sorted by node.
+// drainStatuses returns the answers about one log drain, sorted by node.
 func drainStatuses(answers []drainAnswer, name string) []api.DrainStatus {
 	list := []api.DrainStatus{}
 	for _, a := range answers {
@@ -169,7 +170,7 @@ func sumDrain(nodes []api.DrainStatus) (sum api.DrainCounts) {
 	return sum
 }
 
-// PutDrain stores a drain. It does not connect to the target; the nodes do.
+// PutDrain stores a log drain. It does not connect to the target; the nodes do.
 func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Document, error) {
 	target, err := pb.Unmarshal[api.DrainTarget](r.GetTarget())
 	if err == nil {
@@ -210,13 +211,13 @@ func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docum
 	stored := api.Drain{Name: res.Value, App: record.App, URL: record.URL, Rack: record.Rack}
 	for d := range s.cfg.Store.View().Drains() {
 		if d.Name == stored.Name {
-			stored.Created = d.Created // that of the drain which this one replaces
+			stored.Created = d.Created // that of the log drain which this one replaces
 		}
 	}
 	return document(stored, nil)
 }
 
-// checkDrain checks what the caller says about a drain.
+// checkDrain checks what the caller says about a log drain.
 func (s *Server) checkDrain(r *pb.PutDrainRequest, target *api.DrainTarget) error {
 	if v := s.cfg.Store.View(); v.Format() < state.FormatCertificates {
 		return api.Errorf(api.CodeConflict,
@@ -233,7 +234,7 @@ func (s *Server) checkDrain(r *pb.PutDrainRequest, target *api.DrainTarget) erro
 	return checkRoots(target.Roots)
 }
 
-// freeDrainName returns a name for a drain without one: that of the target's host, with a number if it is taken.
+// freeDrainName returns a name for a log drain without one: that of the target's host, with a number if it is taken.
 func freeDrainName(v *state.View, target *api.DrainTarget) string {
 	taken := map[string]bool{}
 	for r := range v.Drains() {
@@ -263,7 +264,7 @@ func freeDrainName(v *state.View, target *api.DrainTarget) string {
 	return free
 }
 
-// RemoveDrain removes a drain.
+// RemoveDrain removes a log drain.
 func (s *Server) RemoveDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Empty, error) {
 	for _, d := range allDrains(s.cfg.Store.View()) {
 		if d.Name == r.GetName() && d.Resource != "" {
@@ -276,7 +277,7 @@ func (s *Server) RemoveDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Empty
 	return done(err)
 }
 
-// TestDrain makes every node send one line to the target of a drain, over a connection of its own.
+// TestDrain makes every node send one log line to the target of a log drain, over a connection of its own.
 func (s *Server) TestDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Documents, error) {
 	v, err := s.read(ctx)
 	if err != nil {
@@ -292,8 +293,8 @@ func (s *Server) TestDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Documen
 	return documents(drainStatuses(s.askAboutDrains(ctx, v, r.GetName(), drainTestMax), r.GetName()), nil)
 }
 
-// drains returns the drains that come from the resources of a manifest, and their targets. A drain that the newest
-// release has too goes on where it is.
+// drains returns the log drains that come from the resources of a manifest, and their targets. A log drain that the
+// newest release has too goes on where it is.
 func (s *Server) drains(
 	app api.AppName, m *manifest.Manifest,
 ) ([]api.ReleaseDrain, map[api.ResourceName]api.DrainTarget) {

@@ -15,7 +15,7 @@ import (
 // keptMax limits the wait for nodes that are asked what they keep.
 const keptMax = 3 * time.Second
 
-// logsKept asks all nodes what they have of the lines of an app.
+// logsKept asks all nodes what they have of the logs of an app.
 func (s *Server) logsKept(ctx context.Context, v *state.View, a *api.App) api.LogsKept {
 	ctx, cancel := context.WithTimeout(ctx, keptMax)
 	defer cancel()
@@ -60,7 +60,7 @@ func (s *Server) keptOn(ctx context.Context, node api.NodeID, app api.AppName) (
 	return kept, err == nil
 }
 
-// logPolicy returns how long the lines of an app are kept, nil for the default.
+// logPolicy returns how long the logs of an app are kept, nil for the default.
 func (s *Server) logPolicy(l *manifest.Logs) *api.LogPolicy {
 	if l == nil || s.cfg.Store.View().Format() < state.FormatCertificates {
 		return nil

@@ -159,12 +159,12 @@ func (s *Secrets) SealDrain(r *state.LogDrain, target api.DrainTarget) error {
 	return err
 }
 
-// Certifier opens the secrets of the rack's account at the authority that signs certificates.
+// Certifier opens the secrets of the rack's account at the CA that signs certificates.
 func (s *Secrets) Certifier(r *state.Certifier) (state.CertifierSecrets, error) {
 	return open[state.CertifierSecrets](s.keyring, r.Sealed, "certifier/"+r.Directory)
 }
 
-// SealCertifier sets the secrets of the rack's account at the authority that signs certificates.
+// SealCertifier sets the secrets of the rack's account at the CA that signs certificates.
 func (s *Secrets) SealCertifier(r *state.Certifier, secrets state.CertifierSecrets) error {
 	var err error
 	r.Sealed, err = seal(s.keyring, secrets, "certifier/"+r.Directory)

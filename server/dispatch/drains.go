@@ -11,7 +11,7 @@ import (
 	"slipway/raftstore/state"
 )
 
-// drainsText returns the drains as text, to compare them.
+// drainsText returns the log drains as text, to compare them.
 func drainsText(v *state.View) string {
 	var b strings.Builder
 	for r := range v.Drains() {
@@ -20,7 +20,7 @@ func drainsText(v *state.View) string {
 	return b.String()
 }
 
-// withLogs returns the active releases that say what happens to the lines of their apps.
+// withLogs returns the active releases that say what happens to the logs of their apps.
 func withLogs(v *state.View) (list []*api.Release) {
 	for a := range v.Apps() {
 		if r, ok := v.Release(v.TargetRelease(a)); ok && (r.Logs != nil || len(r.Drains) > 0) {
@@ -39,7 +39,7 @@ func releasesText(v *state.View) string {
 	return b.String()
 }
 
-// ofRelease returns how long the lines of an app are kept, and the drains in its manifest.
+// ofRelease returns how long the logs of an app are kept, and the log drains in its manifest.
 func (s *Server) ofRelease(r *api.Release) (list [][]byte) {
 	if r.Logs != nil {
 		list = append(list, pb.Marshal(api.DrainAssignment{App: r.App, Keep: r.Logs}))
@@ -63,8 +63,8 @@ func (s *Server) ofRelease(r *api.Release) (list [][]byte) {
 	return list
 }
 
-// RackDrains passes on the drains that also get the lines of servers, and again whenever they change, until next fails.
-// It runs on each server.
+// RackDrains passes on the log drains that also get the logs of servers, and again whenever they change, until next
+// fails. It runs on each server.
 func (s *Server) RackDrains(
 	ctx context.Context, next func(ctx context.Context, after uint64) (*state.View, error), set func(*pb.Drains),
 ) error {
@@ -91,7 +91,7 @@ func (s *Server) RackDrains(
 	}
 }
 
-// ofDrain returns a drain with the passwords that it needs.
+// ofDrain returns a log drain with the passwords that it needs.
 func (s *Server) ofDrain(r *state.LogDrain) [][]byte {
 	target, err := s.cfg.Secrets.Drain(r)
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *Server) ofDrain(r *state.LogDrain) [][]byte {
 	})}
 }
 
-// drains returns the message with all drains, and the passwords that they need.
+// drains returns the message with all log drains, and the passwords that they need.
 func (s *Server) drains(v *state.View) *pb.ServerMessage {
 	list := &pb.Drains{}
 	for _, r := range withLogs(v) {

@@ -41,7 +41,7 @@ func TestNewValuesReachTheNextCopy(t *testing.T) {
 }
 
 // TestSharesOfFileSystems: a service that mounts a file system by the name of its resource waits for AWS, and gets its
-// address. Other file servers stay as they are.
+// address. Other NFS servers stay as they are.
 func TestSharesOfFileSystems(t *testing.T) {
 	s, index := state.New(), uint64(0)
 	apply := func(c state.Command) {

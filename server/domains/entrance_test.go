@@ -57,7 +57,7 @@ func TestCheck(t *testing.T) {
 }
 
 // TestLocalhost: names below localhost need no DNS record. They lead to a rack on the machine of the client, and to no
-// other. An authority for certificates cannot reach them.
+// other. An ACME CA cannot reach them.
 func TestLocalhost(t *testing.T) {
 	if all, err := Addresses(t.Context(), records{}, "web.shop.localhost"); len(all) > 0 || err != nil {
 		t.Errorf("from elsewhere, it leads to %v, %v", all, err)

@@ -67,7 +67,7 @@ func (k *Link) SetPeerCheck(check func(machine.Name) error) {
 	k.peerCheck = check
 }
 
-// Recheck closes the connections that would be refused now: their certificate has expired, the authority that signed
+// Recheck closes the connections that would be refused now: their certificate has expired, the CA that signed
 // it is no longer trusted, or the server was removed.
 func (k *Link) Recheck() {
 	k.mu.Lock()

@@ -23,7 +23,7 @@ type Input struct {
 	Canaries map[api.CanaryID]api.CanaryCount
 	// Silence is how long a node may be silent before it counts as down; 0 means the default.
 	Silence time.Duration
-	// AuthorityOverlap is how long the old authority stays trusted after every machine has a certificate of the
+	// AuthorityOverlap is how long the old CA stays trusted after every machine has a certificate of the
 	// next one; 0 means the default.
 	AuthorityOverlap time.Duration
 }

@@ -1,9 +1,9 @@
 // Package accesslog writes a line for each request into the log of its service.
 //
-// The lines have the place and the format of those of a process, so `slipway logs` and drains find them. Each service
-// gets the log of a process of its own, which the router makes up. The programs of the rack keep their own lines in the
-// same way. A request never waits for the disk: its line goes into a queue, and a line that finds the queue full is
-// dropped and counted.
+// The lines have the place and the format of those of a process, so `slipway logs` and log drains find them. Each
+// service gets the log of a process of its own, which the router makes up. The programs of the rack keep their own
+// lines in the same way. A request never waits for the disk: its line goes into a queue, and a line that finds the
+// queue full is dropped and counted.
 package accesslog
 
 import (
@@ -231,7 +231,7 @@ func (l *Logs) end() {
 	}
 }
 
-// end marks the end of a log, so that drains do not wait for more. Nothing is written after it.
+// end marks the end of a log, so that log drains do not wait for more. Nothing is written after it.
 func (l *Log) end() {
 	if !l.last.IsZero() {
 		l.open()

@@ -25,15 +25,15 @@ import (
 const (
 	// defaultName is the name of the certificate for hosts that no other certificate covers.
 	defaultName = "default"
-	// outsidePrefix begins the names of the certificates in a route table, which are from authorities outside the rack.
-	// All others are from the rack's own authority.
+	// outsidePrefix begins the names of the certificates in a route table, which are from CAs outside the rack.
+	// All others are from the rack's own CA.
 	outsidePrefix = "domain."
 )
 
 // Name returns the name of a certificate of the route table. Its ID may have characters that a file name must not.
 func Name(id string) string { return fmt.Sprintf("%s%x", outsidePrefix, sha256.Sum256([]byte(id))) }
 
-// OwnName returns the name of the certificate for an app that the rack's own authority has signed. If app is "", it is
+// OwnName returns the name of the certificate for an app that the rack's own CA has signed. If app is "", it is
 // the certificate of the rack itself, which is also for all hosts that no other one covers.
 func OwnName(app api.AppName) string {
 	switch app {

@@ -11,7 +11,7 @@ import (
 	"slipway/api"
 )
 
-// path is where authorities ask over HTTP (RFC 8555 §8.3).
+// path is where CAs ask over HTTP (RFC 8555 §8.3).
 const path = "/.well-known/acme-challenge/"
 
 // Challenges are the answers of one route table. They are immutable.
@@ -65,7 +65,7 @@ func (a Challenges) HTTP(r *http.Request, host string) (answer string, ok bool) 
 }
 
 // TLS returns the configuration with the answer to a handshake, and nil for every handshake that is no question of the
-// table. An authority offers no other protocol (RFC 8737 §3).
+// table. A CA offers no other protocol (RFC 8737 §3).
 func (a Challenges) TLS(hello *tls.ClientHelloInfo, host string) *tls.Config {
 	if len(hello.SupportedProtos) != 1 || hello.SupportedProtos[0] != acmez.ACMETLS1Protocol {
 		return nil

@@ -23,7 +23,7 @@ type set struct {
 type candidate struct {
 	cert    *tls.Certificate
 	file    string
-	outside bool // from an authority outside the rack
+	outside bool // from a CA outside the rack
 }
 
 // newSet indexes the certificates by their DNS names.

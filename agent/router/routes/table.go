@@ -26,7 +26,7 @@ type Table struct {
 	Targets map[targets.ID]*targets.Target
 	// Drains has the longest drain limit among the routes of each target.
 	Drains map[targets.ID]time.Duration
-	// Challenges has the answers for certificate authorities.
+	// Challenges has the answers for CAs.
 	Challenges certificates.Challenges
 	// Gates hold the requests for paused services, and Asleep those for services without a copy that get one then.
 	Gates, Asleep Gates

@@ -174,7 +174,7 @@ func (s CLI) appInfo(ctx context.Context, rack *client.Client, app api.AppName) 
 	})
 }
 
-// keptText describes what nodes keep of the lines of an app.
+// keptText describes what nodes keep of the logs of an app.
 func (s CLI) keptText(k *api.LogsKept) string {
 	if k == nil {
 		return ""

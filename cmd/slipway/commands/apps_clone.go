@@ -94,7 +94,7 @@ func (s CLI) appEnd(text string) (time.Time, error) {
 	return s.Now().Add(life), nil
 }
 
-// clone copies an app: first what it is, then its scale, and after the deployment its data.
+// clone creates the clone of an app: first the app itself, then its scale, and after the deployment its data.
 func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.AppName, at time.Time, data bool) error {
 	var build api.BuildInfo
 	err := s.Step("Cloning "+string(origin)+" to "+string(app), func() (string, error) {
@@ -148,7 +148,7 @@ func scaleOf(o *api.ScaleOverride) client.Scale {
 	return out
 }
 
-// sayWhatStays names the domains that the copy does not have.
+// sayWhatStays names the domains that the clone does not have.
 func (s CLI) sayWhatStays(ctx context.Context, rack *client.Client, before []api.ServiceInfo, app api.AppName) error {
 	now, err := rack.Services(ctx, app)
 	if err != nil {
@@ -172,7 +172,7 @@ func (s CLI) sayWhatStays(ctx context.Context, rack *client.Client, before []api
 	return err
 }
 
-// copyData replaces the data of the databases of a copy with those of its origin.
+// copyData replaces the data of the databases of a clone with those of its origin.
 func (s CLI) copyData(ctx context.Context, rack *client.Client, origin, app api.AppName) error {
 	all, err := rack.Resources(ctx, app)
 	if err != nil {
@@ -219,7 +219,7 @@ func dumpWhole(ctx context.Context, rack *client.Client, app api.AppName, name a
 	return err
 }
 
-// replaceData loads a dump of the origin into a database of the copy.
+// replaceData loads a dump of the origin into a database of the clone.
 func replaceData(ctx context.Context, rack *client.Client, origin, app api.AppName, r *api.ResourceInfo) error {
 	tools := manifest.ToolsOf(r.Type)
 	dump, w := io.Pipe()

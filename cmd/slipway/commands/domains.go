@@ -98,7 +98,7 @@ func leadsTo(dns *api.DomainDNS) string {
 }
 
 // certificateOf returns the status of the certificate for a domain. Names below the domain of the rack have one of the
-// rack's own authority.
+// rack's own CA.
 func (s CLI) certificateOf(d api.Domain) string {
 	if d.Certificate == nil {
 		return "of the rack"

@@ -13,7 +13,7 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
-// rotateEvery is the polling interval while a certificate authority is being replaced.
+// rotateEvery is the polling interval while a CA is being replaced.
 const rotateEvery = time.Second
 
 func (s CLI) caCommand() *cobra.Command {
@@ -114,7 +114,7 @@ func pendingMachines(all []api.Authority) (out []api.Laggard) {
 	return out
 }
 
-// awaitRotation waits until only one authority is left, and prints what it waits for whenever that changes.
+// awaitRotation waits until only one CA is left, and prints what it waits for whenever that changes.
 func (s CLI) awaitRotation(ctx context.Context, rack *client.Client) ([]api.Authority, error) {
 	tick := time.NewTicker(rotateEvery)
 	defer tick.Stop()

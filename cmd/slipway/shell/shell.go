@@ -39,7 +39,7 @@ type Shell struct {
 
 	Rack *client.Client
 	// name is the name of the rack in the configuration file, or "" if it is not in there. ca is the certificate
-	// authority that was saved with it.
+	// CA that was saved with it.
 	name, ca string
 }
 
@@ -53,7 +53,7 @@ func New(in io.Reader, out, err io.Writer, env []string) *Shell {
 	return s
 }
 
-// Close closes the connection to the rack, and saves its certificate authority if that has changed.
+// Close closes the connection to the rack, and saves its CA if that has changed.
 func (s *Shell) Close() {
 	if s.Rack == nil {
 		return
@@ -64,7 +64,7 @@ func (s *Shell) Close() {
 	}
 }
 
-// saveAuthority saves the certificate authority of the rack if it has changed since the command started. This
+// saveAuthority saves the CA of the rack if it has changed since the command started. This
 // happens while the rack replaces it.
 func (s *Shell) saveAuthority() error {
 	ca := s.Rack.CA()

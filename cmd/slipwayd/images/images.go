@@ -25,7 +25,7 @@ const (
 )
 
 // Busybox returns an image with a shell and the usual small tools: the machine's static busybox, a link for each of
-// its applets, the users root and nobody, and the machine's certificate authorities.
+// its applets, the users root and nobody, and the machine's CAs.
 func Busybox() (v1.Image, error) {
 	l, err := busyboxLayer()
 	if err != nil {

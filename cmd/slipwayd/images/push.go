@@ -16,7 +16,7 @@ import (
 // Target is a registry that images are pushed to.
 type Target struct {
 	Addr string // host:port
-	// CA signs the registry's certificate; nil means the machine's authorities.
+	// CA signs the registry's certificate; nil means the machine's CAs.
 	CA *x509.CertPool
 	// ServerName is the name that the certificate must have; empty means the host of Addr.
 	ServerName string

@@ -24,7 +24,7 @@ func (l *Loader) shares(spec *api.ServiceSpec, item *tree.Node) {
 
 var fileServers = []string{"nfs", "awsEfs", "azureFiles"}
 
-// share reads the directory of a file server. Without a volumeHandle, it is the one with the same ID among others.
+// share reads the directory of an NFS server. Without a volumeHandle, it is the one with the same ID among others.
 func (l *Loader) share(n *tree.Node, kind string, others []api.Mount) (m api.Mount, ok bool) {
 	if n == nil {
 		return m, false

@@ -1,5 +1,5 @@
 // Package mounts reads which directories a service gets, and finds two that would be mounted at the same path. They are
-// volumes, which the rack keeps, empty directories, which end with their process, and those of file servers.
+// volumes, which the rack keeps, empty directories, which end with their process, and those of NFS servers.
 package mounts
 
 import (

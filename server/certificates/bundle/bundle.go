@@ -131,8 +131,8 @@ func same(a, b crypto.PublicKey) bool {
 	return ok && key.Equal(b)
 }
 
-// chain returns a certificate and those of its authorities, without the root: clients have that. Files rarely have the
-// root either. So the chain may end with an authority whose own issuer is missing, unless the file has others, which
+// chain returns a certificate and those of its CAs, without the root: clients have that. Files rarely have the
+// root either. So the chain may end with a CA whose own issuer is missing, unless the file has others, which
 // shows that there is a gap.
 func (c *contents) chain(leaf *x509.Certificate, now time.Time) ([]*x509.Certificate, error) {
 	chain := []*x509.Certificate{leaf}
@@ -151,7 +151,7 @@ func (c *contents) chain(leaf *x509.Certificate, now time.Time) ([]*x509.Certifi
 	return chain, nil
 }
 
-// issuer returns the certificate of the authority that signed another one, preferably a root.
+// issuer returns the certificate of the CA that signed another one, preferably a root.
 func (c *contents) issuer(of *x509.Certificate, chain []*x509.Certificate, now time.Time) *x509.Certificate {
 	var found *x509.Certificate
 	for _, cert := range c.certs {
@@ -195,7 +195,7 @@ func organization(c *x509.Certificate) string {
 	return authority(c)
 }
 
-// authority returns the full name of the authority that issued a certificate. Organizations have several.
+// authority returns the full name of the CA that issued a certificate. Organizations have several.
 func authority(c *x509.Certificate) string {
 	common := c.Issuer.CommonName
 	switch {

@@ -79,7 +79,7 @@ func (i *issued) keyPEM() string {
 	return encode("PRIVATE KEY", der)
 }
 
-// authorities are a root, and two below it.
+// CAs are a root, and two below it.
 func authorities(t *testing.T) (root, upper, lower *issued) {
 	root = issue(t, nil, "Root", nil)
 	upper = issue(t, root, "Upper", nil)

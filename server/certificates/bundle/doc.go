@@ -1,2 +1,2 @@
-// Package bundle reads a certificate, its key and its chain from the files that people get from authorities.
+// Package bundle reads a certificate, its key and its chain from the files that people get from CAs.
 package bundle

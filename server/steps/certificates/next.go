@@ -11,7 +11,7 @@ import (
 	"slipway/server/steps"
 )
 
-// WildcardProblem is why a wildcard gets no certificate: authorities want to see its DNS changed.
+// WildcardProblem is why a wildcard gets no certificate: CAs want to see its DNS changed.
 const WildcardProblem = "a wildcard needs a change of its DNS; name your DNS provider: slipway certs dns set, " +
 	"or import a certificate: slipway certs import"
 
@@ -26,13 +26,13 @@ type Plan struct {
 	Request []string
 	// Valid has the names with a certificate that is renewed later.
 	Valid []string
-	// Tell means that the authority does not know the new e-mail address of the rack's account yet.
+	// Tell means that the CA does not know the new e-mail address of the rack's account yet.
 	Tell bool
 	// Wake is when to look again if nothing changes; zero for never.
 	Wake time.Time
 }
 
-// Next decides what to do about certificates. Without an authority, the rack requests none.
+// Next decides what to do about certificates. Without a CA, the rack requests none.
 func Next(v *state.View, now time.Time) Plan {
 	var p Plan
 	room := state.CertificatesMax
@@ -85,7 +85,7 @@ func urgency(v *state.View, a, b string) int {
 }
 
 // forget removes certificates that the rack requested for names that need none any more. A valid one stays until it
-// expires, because authorities limit how often they sign one for the same name.
+// expires, because CAs limit how often they sign one for the same name.
 func (p *Plan) forget(v *state.View, now time.Time, names []string) {
 	for r := range v.Certificates() {
 		if _, needed := slices.BinarySearch(names, r.ID); needed || !r.Automatic {
@@ -99,7 +99,7 @@ func (p *Plan) forget(v *state.View, now time.Time, names []string) {
 	}
 }
 
-// Hosts returns the domains of active releases that need a certificate from an authority, sorted, and when an imported
+// Hosts returns the domains of active releases that need a certificate from a CA, sorted, and when an imported
 // certificate changes that; zero for never.
 func Hosts(v *state.View, now time.Time) (hosts []string, changes time.Time) {
 	imported, changes := importedHosts(v, now)
@@ -145,7 +145,7 @@ func covers(names map[string]bool, host string) bool {
 	return names[host] || names["*."+parent]
 }
 
-// localDomains are domains that no authority outside the rack signs certificates for.
+// localDomains are domains that no CA outside the rack signs certificates for.
 var localDomains = []string{"localhost", "internal", "local"}
 
 // onlyLocal reports whether a host is below the domain of the rack, and that is a local name.
@@ -171,7 +171,7 @@ func ProviderOf(v *state.View, host string) *state.DNSProvider {
 	return best
 }
 
-// Life returns how long the manifest wants the certificate of a host name to be valid; 0 leaves it to the authority.
+// Life returns how long the manifest wants the certificate of a host name to be valid; 0 leaves it to the CA.
 func Life(v *state.View, host string) time.Duration {
 	a, _ := v.App(v.Host(host).App)
 	if a == nil {

@@ -36,7 +36,7 @@ func (r *rack) apply(cmd state.Command) {
 	}
 }
 
-// setCA gives the rack an authority.
+// setCA gives the rack a CA.
 func (r *rack) setCA() {
 	r.t.Helper()
 	a := api.CertificateAuthority{Directory: "https://acme.test/dir"}
@@ -108,7 +108,7 @@ func TestNames(t *testing.T) {
 	r.expect("the app is being deleted", 0, "request , remove *.shop.test, look on day 89")
 }
 
-// TestLocalNames: no authority signs for names that only exist here.
+// TestLocalNames: no CA signs for names that only exist here.
 func TestLocalNames(t *testing.T) {
 	for domain, want := range map[string]string{
 		"localhost": "shop.test", "rack.internal": "shop.test", "192.0.2.1": "shop.test",

@@ -8,9 +8,9 @@ import (
 	"slipway/raftstore/state"
 )
 
-// MachinesBehind returns the machines that have not done what this stage of replacing the rack's authority requires,
-// servers first. In the first stage, all machines must trust the new authority. In the second, all must have a
-// certificate signed by it. There are none if no authority is being replaced.
+// MachinesBehind returns the machines that have not done what this stage of replacing the rack CA requires,
+// servers first. In the first stage, all machines must trust the new CA. In the second, all must have a
+// certificate signed by it. There are none if no CA is being replaced.
 func MachinesBehind(v *state.View) (out []api.Laggard) {
 	comes, _, ok := v.Replacing()
 	if !ok {

@@ -9,7 +9,7 @@ import (
 	"slipway/server/steps"
 )
 
-// Overlap is how long the old authority stays trusted after the last machine has a certificate of the new one, unless
+// Overlap is how long the old CA stays trusted after the last machine has a certificate of the new one, unless
 // the rack is configured otherwise. In this time, requests on old connections can finish. Such a connection is
 // replaced when it is used next.
 const Overlap = time.Minute
@@ -41,7 +41,7 @@ func Step(v *state.View, _ state.Changes, in steps.Input) (cmds []state.Command,
 	return []state.Command{remove}, time.Time{}
 }
 
-// reportTimes returns when the authority began to sign, and when each machine last reported which certificates it has.
+// reportTimes returns when the CA began to sign, and when each machine last reported which certificates it has.
 func reportTimes(v *state.View, comes *state.Authority) []time.Time {
 	at := []time.Time{comes.Since}
 	for s := range v.Servers() {

@@ -79,7 +79,7 @@ func (r *rack) add() {
 	r.apply(state.PutAuthority{Authority: state.Authority{Fingerprint: "new", Cert: []byte("c"), Key: []byte("k")}})
 }
 
-// TestStages: each stage of a replacement waits for all machines. After the last stage, the old authority stays trusted
+// TestStages: each stage of a replacement waits for all machines. After the last stage, the old CA stays trusted
 // for a while.
 func TestStages(t *testing.T) {
 	r := newRack(t)
@@ -105,7 +105,7 @@ func TestStages(t *testing.T) {
 }
 
 // TestLeftBehind: if an administrator leaves a machine behind, no stage waits for it, and it is named when the old
-// authority is removed.
+// CA is removed.
 func TestLeftBehind(t *testing.T) {
 	r := newRack(t)
 	r.add()
