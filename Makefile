@@ -180,10 +180,11 @@ real: node
 	@scripts/install.sh mmdebstrap
 	$(GO) test -count=1 -timeout 60m -v ./e2e/real -args -all
 
-## recoveries: ten losses of the leader's power, twenty restarts on one volume, and the repairs of docs/recover.md
+## recoveries: ten losses of the leader's power, twenty restarts on one volume, and the repairs that the docs and slipway status advise
 recoveries: node
 	@scripts/install.sh mkfs.ext4
-	$(GO) test -count=1 -timeout 60m -v -run 'TestTheLeaderLosesPower|TestADatabaseComesBack|TestRecoveries|TestBackToTheLastRelease' \
+	$(GO) test -count=1 -timeout 60m -parallel 4 -v \
+		-run 'TestTheLeaderLosesPower|TestADatabaseComesBack|TestRecoveries|TestBackToTheLastRelease|TestAdvice' \
 		./e2e/cluster -args -leader-losses 10 -recoveries
 	$(GO) test -count=1 -timeout 60m -v -run TestServicesWithVolumes/database ./e2e/rack -args -restarts 20
 

@@ -17,14 +17,12 @@ import (
 	"slipway/e2e/rig"
 )
 
-var recoveries = flag.Bool("recoveries", false, "run TestRecoveries and TestBackToTheLastRelease, which take five minutes")
+var recoveries = flag.Bool("recoveries", false, "run TestRecoveries, TestBackToTheLastRelease and TestAdvice…, which take minutes")
 
 // TestRecoveries does one damage after another to a rack, and types what docs/recover.md advises. After each, the app
 // has its file, and the rack takes changes.
 func TestRecoveries(t *testing.T) {
-	if !*recoveries {
-		t.Skip("takes five minutes; run it with -recoveries")
-	}
+	aRecovery(t)
 	r := &rack{rig.Start(t, rig.Config{Servers: 3, Nodes: 1, Spares: 1})}
 	r.notes()
 	for i, c := range []struct {
@@ -240,9 +238,7 @@ func (r *rack) restored() {
 // TestBackToTheLastRelease: after an upgrade is finished, the backup from before is restored with the old version, at
 // the address of the old server.
 func TestBackToTheLastRelease(t *testing.T) {
-	if !*recoveries {
-		t.Skip("run it with -recoveries")
-	}
+	aRecovery(t)
 	present, released := programs.Need(t), programs.LastRelease().Programs(t)
 	r := start(t, released, 1, 1)
 	r.notes()
