@@ -202,6 +202,9 @@ type RunSpec struct {
 	// Purge is the directory that a KindPurge removes, relative to the directory of all volumes. Such a process
 	// belongs to no app.
 	Purge string `json:"purge,omitempty" since:"3"`
+	// PurgeSince is set if the directory is an old generation: it was made, or last came into use, at this time. A node
+	// that knows of a later use keeps it, because the servers have been restored to an earlier state.
+	PurgeSince time.Time `json:"purge_since,omitzero" since:"12"`
 	// Timer is the timer of a KindTimer. Due is the scheduled time of the run, zero if a user started it. Index is the
 	// number of the process in the run, from 0.
 	Timer TimerName `json:"timer,omitempty" since:"3"`

@@ -313,7 +313,7 @@ func (c *Engine) Remove(ctx context.Context, a *api.Assignment) error {
 		return fmt.Errorf("remove directories of process %s: %w", id, err)
 	}
 	c.reservations.release(id)
-	if !a.Purge {
+	if !a.Purge || c.usedLater(a) {
 		return nil
 	}
 	if err := os.RemoveAll(c.volumeDir(a)); err != nil {

@@ -235,6 +235,27 @@ func TestNothingStartsOnReplacedData(t *testing.T) {
 	})
 }
 
+// TestLiveDataAreNotPurged: servers that were restored to an earlier state take the generation in use for an old one.
+func TestLiveDataAreNotPurged(t *testing.T) {
+	purge := func(s *starter, directory api.AppName, hour int) {
+		s.must(s.engine.Remove(t.Context(), &api.Assignment{
+			Process: "q1", Kind: api.KindPurge, Purge: true, App: directory, Service: s.a.Service,
+			VolumeState: &api.VolumeState{Since: time.Date(2026, 1, 1, hour, 0, 0, 0, time.UTC)},
+		}))
+	}
+	s, first, second := restored(t)
+	if purge(s, "shop@b", 0); !hasData(second) {
+		t.Fatal("the result of a restore is deleted as unfinished")
+	}
+	s.must(s.on("shop", 2).start("data"))
+	if purge(s, "shop", 0); !hasData(first) {
+		t.Fatal("the result of a revert is deleted as replaced")
+	}
+	if purge(s, "shop@b", 1); exists(second) {
+		t.Error("a generation that was really replaced stays")
+	}
+}
+
 // TestMissingDataNameOtherGenerations: no list has those that the servers have forgotten.
 func TestMissingDataNameOtherGenerations(t *testing.T) {
 	s := newStarter(t, "postgres")

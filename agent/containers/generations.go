@@ -66,6 +66,25 @@ func (c *Engine) expectNewest(a *api.Assignment) error {
 	return nil
 }
 
+// usedLater reports whether a purge is for a generation that came into use later than the servers know. They call it
+// replaced or unfinished only because they were restored to an earlier state, and it may have the live data.
+func (c *Engine) usedLater(a *api.Assignment) bool {
+	if a.Kind != api.KindPurge || a.VolumeState == nil {
+		return false
+	}
+	dir := c.volumeDir(a) // that of a service, or one volume in it
+	volumes := []string{dir}
+	entries, _ := os.ReadDir(dir) // without it there is nothing to keep
+	for _, e := range entries {
+		if name, ok := strings.CutSuffix(e.Name(), sinceSuffix); ok {
+			volumes = append(volumes, filepath.Join(dir, name))
+		}
+	}
+	return slices.ContainsFunc(volumes, func(v string) bool {
+		return replacementOf(v).Since.After(a.VolumeState.Since) && hasData(v)
+	})
+}
+
 // record writes the file beside a volume, unless that has a later time already.
 func (r replacement) record(dir string) error {
 	if !r.Since.After(replacementOf(dir).Since) {

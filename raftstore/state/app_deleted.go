@@ -33,7 +33,7 @@ type DeletedApp struct {
 func (d *DeletedApp) Directories() []Directory {
 	all := Directories(d.Volumes)
 	for _, p := range d.VolumeProcesses {
-		all = append(all, Directory{p.Node, VolumeDir(&d.App) + "/" + string(p.Service)})
+		all = append(all, Directory{Node: p.Node, Path: VolumeDir(&d.App) + "/" + string(p.Service)})
 	}
 	return all
 }

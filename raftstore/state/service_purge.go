@@ -53,19 +53,20 @@ func (c *change) purgeAll(processes []api.ProcessID, dirs []Directory, cause str
 		return false
 	}
 	for i, d := range dirs {
-		c.purge(processes[i], d.Path, d.Node, cause)
+		c.purge(processes[i], d, cause)
 	}
 	return true
 }
 
 // purge tells a node to remove a directory of volumes. If the node is gone, so is its disk.
-func (c *change) purge(id api.ProcessID, dir string, node api.NodeID, cause string) {
-	if _, ok := c.Node(node); !ok {
+func (c *change) purge(id api.ProcessID, d Directory, cause string) {
+	if _, ok := c.Node(d.Node); !ok {
 		return
 	}
 	c.saveProcess(api.Process{
-		ID: id, Kind: api.KindPurge, Run: &api.RunSpec{Purge: dir}, Node: node, Created: c.at, Cause: cause,
-		Desired: api.DesiredStop, Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
+		ID: id, Kind: api.KindPurge, Run: &api.RunSpec{Purge: d.Path, PurgeSince: d.Since}, Node: d.Node,
+		Created: c.at, Cause: cause, Desired: api.DesiredStop,
+		Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
 	})
 }
 

@@ -162,13 +162,15 @@ func withVolumes(list []string, spec *api.ServiceSpec, slot int) []string {
 type Directory struct {
 	Node api.NodeID
 	Path string
+	// Since is RunSpec.PurgeSince; zero if the directory goes in any case.
+	Since time.Time
 }
 
 // Directories returns where the data of records are, with all their generations.
 func Directories(records []*api.VolumeRecord) (all []Directory) {
 	for _, r := range records {
 		for _, g := range r.All() {
-			all = append(all, Directory{g.Node, g.Directory + "/" + string(r.Service)})
+			all = append(all, Directory{Node: g.Node, Path: g.Directory + "/" + string(r.Service)})
 		}
 	}
 	return all
@@ -177,19 +179,23 @@ func Directories(records []*api.VolumeRecord) (all []Directory) {
 // OwnDirectories returns what belongs to one generation alone. The first generations of copies with their own volumes
 // are in the same directory.
 func (v *View) OwnDirectories(r *api.VolumeRecord, g api.Generation) (own []Directory) {
-	whole := g.Directory + "/" + string(r.Service)
+	whole, since := g.Directory+"/"+string(r.Service), g.Since
+	if since.IsZero() {
+		since = g.Created
+	}
 	for _, name := range g.Used {
 		if g.Number == 1 && strings.Contains(name, "@") {
-			own = append(own, Directory{g.Node, whole + "/" + name})
+			own = append(own, Directory{g.Node, whole + "/" + name, since})
 		}
 	}
 	shared := slices.ContainsFunc(v.VolumesOf(r.Key()), func(other *api.VolumeRecord) bool {
-		return other.ID != r.ID && slices.Contains(Directories([]*api.VolumeRecord{other}), Directory{g.Node, whole})
+		return other.ID != r.ID &&
+			slices.Contains(Directories([]*api.VolumeRecord{other}), Directory{Node: g.Node, Path: whole})
 	})
 	if len(own) > 0 || shared {
 		return own
 	}
-	return []Directory{{g.Node, whole}}
+	return []Directory{{g.Node, whole, since}}
 }
 
 // adoptVolumes gives the volumes of an app their records, where they are.

@@ -283,8 +283,12 @@ func TestARestoreKeepsTheOldGenerationForADay(t *testing.T) {
 	s.refuses(drop, "kept")
 	s.now = s.now.Add(api.KeptGeneration)
 	s.refuses(DropGeneration{App: "shop", Volume: id, Generation: 2, Processes: []api.ProcessID{"q1"}}, "in use")
+	since := s.record(database).Older[0].Since
 	s.must(drop)
 	s.has(database, "2@n2[data]")
+	if p, _ := s.View().Process("q1"); since.IsZero() || !p.Run.PurgeSince.Equal(since) {
+		t.Errorf("the node is not told that the generation came into use at %s: %+v", since, p.Run)
+	}
 	if got := s.purges(); got != "n1:shop/resource-db" {
 		t.Errorf("nodes remove %q", got)
 	}

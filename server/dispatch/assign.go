@@ -30,10 +30,14 @@ type secrets interface {
 func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, error) {
 	if p.Kind == api.KindPurge {
 		dir, service, _ := strings.Cut(p.Run.Purge, "/")
-		return api.Assignment{
+		a := api.Assignment{
 			Process: p.ID, App: api.AppName(dir), Service: api.ServiceName(service), Kind: p.Kind,
 			Desired: p.Desired, Purge: true,
-		}, nil
+		}
+		if !p.Run.PurgeSince.IsZero() {
+			a.VolumeState = &api.VolumeState{Since: p.Run.PurgeSince}
+		}
+		return a, nil
 	}
 	app, known := v.App(p.App)
 	if !known {
