@@ -7,8 +7,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"slipway/api"
+	"slipway/e2e/await"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
 )
@@ -55,9 +57,16 @@ func TestImagesOfAnEarlierApp(t *testing.T) {
 		}
 		return w.Body.String() + w.Header().Get("Link")
 	}
+	remove := func() {
+		do(state.DeleteApp{App: "reports"})
+		await.For(t, "the leader to end the build and reap the app", 10*time.Second, func() (string, bool) {
+			a, exists := m.store.View().App("reports")
+			return fmt.Sprint(a), !exists
+		})
+	}
 	team("old", "BAAAAAAAAAA")
 	gets("old", "manifests/web.BAAAAAAAAAA", http.StatusOK)
-	do(state.DeleteApp{App: "reports"}, state.Reap{Apps: []api.AppName{"reports"}})
+	remove()
 	own := team("next", "BNNNNNNNNNN")
 
 	for _, path := range []string{"tags/list", "tags/list?n=1"} {
@@ -73,6 +82,6 @@ func TestImagesOfAnEarlierApp(t *testing.T) {
 	gets("next", "manifests/"+own, http.StatusOK)
 	gets("old", "tags/list", http.StatusUnauthorized)
 	gets("old", "manifests/"+own, http.StatusUnauthorized)
-	do(state.DeleteApp{App: "reports"}, state.Reap{Apps: []api.AppName{"reports"}})
+	remove()
 	gets("old", "manifests/"+own, http.StatusUnauthorized)
 }
