@@ -61,7 +61,7 @@ func NoteDrains(known []Drain, reports []api.Drain, leader, now time.Time) []Dra
 	return next
 }
 
-// rackDrains finds the drains for all apps that drop lines, or cannot send them.
+// rackDrains finds the log drains for all apps that drop lines, or cannot send them.
 func (s *search) rackDrains() { s.drainsOf("") }
 
 // drains does the same for the drains of an app.
@@ -84,10 +84,10 @@ func (s *search) drainsOf(app api.AppName) {
 		}
 		switch {
 		case dropping:
-			t.State, t.Summary, t.Since = "dropping", "drain "+d.Name+" drops lines", d.FirstDrop
+			t.State, t.Summary, t.Since = "dropping", "log drain "+d.Name+" drops lines", d.FirstDrop
 			t.Evidence = []string{fmt.Sprintf("dropped lines: %d, the last at %s", d.Lost, stamp(d.LastDrop))}
 		case problem != "":
-			t.State, t.Summary = "failed", "drain "+d.Name+" cannot send"
+			t.State, t.Summary = "failed", "log drain "+d.Name+" cannot send"
 		default:
 			continue
 		}
