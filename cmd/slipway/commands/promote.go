@@ -50,26 +50,6 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 	return c
 }
 
-// continueCanary lets the next share of the clients move to the new release.
-func (s CLI) continueCanary(
-	ctx context.Context, rack *client.Client, app api.AppName, args []string, p PromoteFlags,
-) error {
-	if len(args) > 0 {
-		return shell.Usage("--continue acts on the deployment in progress, so it takes no release")
-	}
-	var d api.Deployment
-	err := s.Step("Moving the next share of the clients", func() (string, error) {
-		var err error
-		d, err = rack.ContinueDeployment(ctx, app)
-		return string(d.ID), err
-	})
-	if err != nil {
-		return err
-	}
-	p.notesPrinted = true
-	return s.afterPromotion(ctx, rack, app, d, p)
-}
-
 // promote deploys a release; "" is the newest.
 func (s CLI) promote(ctx context.Context, rack *client.Client, app api.AppName, release string, p PromoteFlags) error {
 	what := release

@@ -3,10 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
-	"math"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -100,20 +97,4 @@ func receipt(r *api.Receipt) string {
 		}
 	}
 	return b.String()
-}
-
-// canaryFigures describes the requests to one release.
-func canaryFigures(f api.CanaryFigures) string {
-	text := fmt.Sprintf("%s, %d failed", shell.Count(int(f.Requests), "request"), f.Errors)
-	if f.Abandoned > 0 {
-		text += fmt.Sprintf(", %d abandoned", f.Abandoned)
-	}
-	if f.ClientErrors > 0 {
-		text += fmt.Sprintf(", %d with 4xx", f.ClientErrors)
-	}
-	if f.Latency > 0 { // with two digits, also from the receipt of an older rack
-		digits := len(strconv.FormatInt(int64(f.Latency), 10))
-		text += fmt.Sprintf(", p90 %s", f.Latency.Round(time.Duration(math.Pow10(digits-2))))
-	}
-	return text
 }

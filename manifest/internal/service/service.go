@@ -5,7 +5,6 @@ package service
 
 import (
 	"strings"
-	"time"
 
 	"slipway/api"
 	"slipway/manifest/internal/grammar"
@@ -118,25 +117,6 @@ func (l *Loader) agent(spec *api.ServiceSpec, n *tree.Node) {
 		l.Warn(agent, "service %s is not an agent; Convox makes one of every map under agent, even with enabled: false",
 			spec.Name)
 	}
-}
-
-// certificateLifeMin is the shortest life of a certificate. The rack renews it after two thirds.
-const certificateLifeMin = time.Hour
-
-func (l *Loader) certificate(spec *api.ServiceSpec, n *tree.Node) {
-	text := n.Get("duration")
-	if l.NoBalancers {
-		return
-	}
-	if spec.Certificate = n.Get("id").String(""); text == nil {
-		return
-	}
-	d, err := time.ParseDuration(text.String(""))
-	if err != nil || d < certificateLifeMin {
-		l.Problem(text, "service %s certificate duration %s is not valid", spec.Name,
-			tree.Short(text.Source)).Hint("write hours, such as 2160h for 90 days")
-	}
-	spec.CertificateLife = d
 }
 
 // Whitelist reads the address ranges that may connect to what is described by whose.
