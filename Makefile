@@ -134,6 +134,7 @@ race:
 lint:
 	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "not gofmt-ed: $$files"; exit 1; }
 	$(GO) vet ./...
+	$(GO) vet -tags slipway_next ./raftstore/state
 	$(GO) tool staticcheck ./...
 	$(GO) test -count=1 ./e2e/tidy
 	@for on in linux/arm64 darwin/arm64 windows/amd64; do \

@@ -27,7 +27,7 @@ func upcoming() map[uint32][]Command { return map[uint32][]Command{FormatNewest:
 func (c *change) applyUpcoming(cmd Command) *api.Error {
 	switch cmd := cmd.(type) {
 	case Remark:
-		c.Event("rack.remark", "", c.Rack().Name, cmd.Text)
+		c.event("rack.remark", "", c.Rack().Name, cmd.Text)
 		return nil
 	}
 	return api.Errorf(api.CodeInternal, "command %s is not known to this version", fmt.Sprint(cmd.Type()))
