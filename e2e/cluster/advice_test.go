@@ -132,33 +132,71 @@ func (r *rack) unstored(key string) {
 	r.trouble(key, "")
 }
 
-// TestAdviceAboutACertificate: a domain gets none, because it has no DNS record. The next command names the record,
-// and the advice gets the certificate at once.
-func TestAdviceAboutACertificate(t *testing.T) {
-	aRecovery(t)
-	const host = "www.shop.test"
-	var dns *acmetest.DNS
-	var authority *acmetest.Authority
-	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Prepare: func(r *rig.Rack) []string {
+// shopHost is the domain of the app in a certified rack.
+const shopHost = "www.shop.test"
+
+// certified is a rack with an ACME CA, and an app whose domain has no DNS record yet.
+type certified struct {
+	*rack
+	dns   *acmetest.DNS
+	ca    *acmetest.Authority
+	flags string // that name the CA
+}
+
+// startCertified starts such a rack. life is that of its certificates.
+func startCertified(t *testing.T, life time.Duration) (c certified) {
+	c.rack = &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Prepare: func(r *rig.Rack) []string {
 		up, err := r.Uplink()
 		if err != nil {
 			t.Fatal(err)
 		}
-		dns = acmetest.NewDNSAt(t, up.String())
-		authority = acmetest.New(t, acmetest.Config{Addr: up.String(), DNS: dns, HTTPPort: 80, TLSPort: 443})
-		return []string{"--resolver", dns.Addr}
+		c.dns = acmetest.NewDNSAt(t, up.String())
+		c.ca = acmetest.New(t, acmetest.Config{Addr: up.String(), DNS: c.dns, HTTPPort: 80, TLSPort: 443, Life: life})
+		return []string{"--resolver", c.dns.Addr}
 	}})}
-	roots, node := r.File("roots.pem"), r.Nodes()[0]
-	r.must(os.WriteFile(roots, []byte(authority.Roots), 0o600))
-	r.Must("certs", "authority", "set", "--directory", authority.Directory, "--roots", roots)
-	r.Must("deploy", r.Source("shop", "services:\n  web:\n    build: .\n    port: 8000\n    health: /check\n    domain: "+host+"\n"), "-a", "shop")
+	roots := c.File("roots.pem")
+	c.must(os.WriteFile(roots, []byte(c.ca.Roots), 0o600))
+	c.flags = " --directory " + c.ca.Directory + " --roots " + roots
+	c.types("slipway certs authority set" + c.flags)
+	c.Must("deploy", c.Source("shop", "services:\n  web:\n    build: .\n    port: 8000\n    health: /check\n    domain: "+shopHost+"\n"), "-a", "shop")
+	return c
+}
 
-	missing := r.trouble("certificate/shop/"+host, "missing")
+// TestAdviceAboutACertificate: a domain gets none, because it has no DNS record. The next command names the record,
+// and the advice gets the certificate at once.
+func TestAdviceAboutACertificate(t *testing.T) {
+	aRecovery(t)
+	r := startCertified(t, 0)
+	node := r.Nodes()[0]
+	missing := r.trouble("certificate/shop/"+shopHost, "missing")
 	r.mentions(r.types(missing.Next[0]), "Set these DNS records", node.Host.Addr().String())
-	dns.Set(host, node.Host.Addr().String())
+	r.dns.Set(shopHost, node.Host.Addr().String())
 	r.types(r.advised(missing))
 	r.trouble(missing.Key, "")
-	r.trusted(node, host, authority.Signers)
+	r.trusted(node, shopHost, r.ca.Signers)
+}
+
+// TestAdviceAboutACertificateWithoutItsCA: nobody renews it, so it is late and then expires. The advice sets a CA again;
+// its flags lead to that of the test in the place of Let's Encrypt.
+func TestAdviceAboutACertificateWithoutItsCA(t *testing.T) {
+	aRecovery(t)
+	r := startCertified(t, time.Minute)
+	node := r.Nodes()[0]
+	missing := r.trouble("certificate/shop/"+shopHost, "missing")
+	r.dns.Set(shopHost, node.Host.Addr().String())
+	r.types(r.advised(missing))
+	r.trusted(node, shopHost, r.ca.Signers)
+	r.types("slipway certs authority remove")
+
+	r.mentions(r.types(r.trouble(missing.Key, "late").Next[0]), shopHost)
+	expired := r.trouble(missing.Key, "expired")
+	r.mentions(r.types(expired.Next[0]), "expired")
+	if handshake(node, shopHost, r.ca.Signers) == nil {
+		t.Error("clients accept a certificate that is called expired")
+	}
+	r.types(r.advised(expired) + r.flags)
+	r.trouble(missing.Key, "")
+	r.trusted(node, shopHost, r.ca.Signers)
 }
 
 // handshake returns an error unless the router of a node has a certificate for a host from one of some authorities.

@@ -1,6 +1,7 @@
 package acmetest
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -31,6 +32,8 @@ type Config struct {
 	// Addr is the address of this machine that the authority listens on; "" means loopback.
 	Addr    string
 	Blocked []string // domains that it refuses
+	// Life is that of the certificates that it signs; 0 means 90 days.
+	Life time.Duration
 	// Before handles requests before the authority does; nil passes all on.
 	Before func(next http.Handler) http.Handler
 }
@@ -60,7 +63,8 @@ func New(t testing.TB, cfg Config) *Authority {
 			t.Fatal(err)
 		}
 	}
-	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: 90 * 24 * 3600}})
+	life := cmp.Or(cfg.Life, 90*24*time.Hour)
+	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(life.Seconds())}})
 	validator := va.New(quiet, cfg.HTTPPort, cfg.TLSPort, true, cfg.DNS.Addr, store)
 	front := wfe.New(quiet, store, validator, signer, []string{"acme.test"}, true, false, 0, 0)
 	handler := front.Handler()
