@@ -29,15 +29,7 @@ type secrets interface {
 // assignment returns the assignment of a process.
 func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, error) {
 	if p.Kind == api.KindPurge {
-		dir, service, _ := strings.Cut(p.Run.Purge, "/")
-		a := api.Assignment{
-			Process: p.ID, App: api.AppName(dir), Service: api.ServiceName(service), Kind: p.Kind,
-			Desired: p.Desired, Purge: true,
-		}
-		if !p.Run.PurgeSince.IsZero() {
-			a.VolumeState = &api.VolumeState{Since: p.Run.PurgeSince}
-		}
-		return a, nil
+		return purgeAssignment(p), nil
 	}
 	app, known := v.App(p.App)
 	if !known {
