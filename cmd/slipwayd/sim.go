@@ -58,7 +58,8 @@ the last decisions are printed and the exit code is 1.`,
 	cmd.Flags().IntVar(&cfg.Servers, "servers", 3, "servers: 1, 3 or 5")
 	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 10, "nodes")
 	cmd.Flags().IntVar(&cfg.Hours, "hours", 1, "simulated hours")
-	cmd.Flags().StringVar(&faults, "faults", "all", "all, none, or a list: "+strings.Join(sim.Faults, ","))
+	cmd.Flags().StringVar(&faults, "faults", "all",
+		"all, none, or some of these with commas between them: "+strings.Join(sim.Faults, " "))
 	cmd.Flags().BoolVar(&cfg.Trace, "trace", false, "print every decision")
 	cmd.Flags().StringVar(&report, "report", "", "directory for a report with charts")
 	return cmd
