@@ -64,7 +64,8 @@ func New(t testing.TB, cfg Config) *Authority {
 		}
 	}
 	life := cmp.Or(cfg.Life, 90*24*time.Hour)
-	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(life.Seconds())}})
+	profiles := map[string]ca.Profile{"default": {ValidityPeriod: uint64(life.Seconds())}}
+	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, profiles)
 	validator := va.New(quiet, cfg.HTTPPort, cfg.TLSPort, true, cfg.DNS.Addr, store)
 	front := wfe.New(quiet, store, validator, signer, []string{"acme.test"}, true, false, 0, 0)
 	handler := front.Handler()
