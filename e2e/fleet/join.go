@@ -137,7 +137,9 @@ func (l *line) cut() error {
 			}
 		}
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &drop)
-	}); failed != nil {
+	}); errors.Is(failed, net.ErrClosed) {
+		return nil // it has just ended, so nothing arrives anyway
+	} else if failed != nil {
 		return failed
 	}
 	return err
