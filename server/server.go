@@ -38,6 +38,7 @@ import (
 	"slipway/server/pools"
 	"slipway/server/raftlink"
 	"slipway/server/registry"
+	"slipway/server/vault"
 )
 
 // Config configures a Server.
@@ -126,6 +127,7 @@ type Server struct {
 	registry *registry.Registry
 	asking   *http.Client // for questions to the other servers
 	sources  *objects.Store
+	vault    *vault.Store
 	metrics  *metrics
 	history  *history.Store
 	grpc     *grpc.Server
@@ -190,6 +192,9 @@ func (s *Server) openServices() (err error) {
 	if s.sources, err = objects.Open(filepath.Join(s.cfg.Dir, "sources")); err != nil {
 		return err
 	}
+	if s.vault, err = vault.Open(filepath.Join(s.cfg.Dir, "vault")); err != nil {
+		return err
+	}
 	if s.history, err = history.Open(filepath.Join(s.cfg.Dir, "metrics"), s.cfg.Log); err != nil {
 		return err
 	}
@@ -214,7 +219,7 @@ func (s *Server) openServices() (err error) {
 	})
 	s.backups = backups.New(backups.Config{
 		Store: s.store, Agents: tunnels{s}, Objects: s.sources, Secrets: secrets, Spread: s.spreadSource, Rand: randomSeed,
-		Now: time.Now, Log: s.cfg.Log,
+		Vault: s.vault, Now: time.Now, Log: s.cfg.Log,
 		Bucket: func(at *state.BackupStore) (backups.Bucket, error) {
 			key, err := secrets.Store(at)
 			if err != nil {

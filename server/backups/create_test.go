@@ -9,6 +9,7 @@ import (
 	"slipway/api/pb"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/remote"
 )
 
 // fixedStore has one view.
@@ -22,7 +23,7 @@ func (s fixedStore) View() *state.View { return s.view }
 // printing is an agent whose commands print these texts, one each.
 type printing struct{ texts []string }
 
-func (p *printing) OpenStream(context.Context, api.NodeID, *pb.Open) (Stream, error) {
+func (p *printing) OpenStream(context.Context, api.NodeID, *pb.Open) (remote.Stream, error) {
 	text := p.texts[0]
 	p.texts = p.texts[1:]
 	return &printed{[]*pb.Frame{{Kind: &pb.Frame_Stdout{Stdout: []byte(text)}}, {Kind: &pb.Frame_Exit{Exit: &pb.Exit{}}}}}, nil

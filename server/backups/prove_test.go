@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/manifest/tools"
+	"slipway/server/remote"
 )
 
 // Package e2e/databases has the proof with real servers. Here are the results that those do not give on demand.
@@ -93,8 +94,8 @@ func TestOnlyWhatWasComparedIsProved(t *testing.T) {
 		status     api.BackupStatus
 		says       string
 	}{
-		{"postgres", postgresSample, &commandError{tools.ExitRefused, "no such role"}, postgresSample, api.BackupDamaged, "no such role"},
-		{"postgres", postgresSample, &commandError{137, ""}, postgresSample, api.BackupUntried, "code 137"},
+		{"postgres", postgresSample, &remote.ExitError{Code: tools.ExitRefused, Stderr: "no such role"}, postgresSample, api.BackupDamaged, "no such role"},
+		{"postgres", postgresSample, &remote.ExitError{Code: 137}, postgresSample, api.BackupUntried, "code 137"},
 		{"postgres", postgresSample, errors.New("the node is gone"), postgresSample, api.BackupUntried, "the node is gone"},
 		{"postgres", postgresSample, nil, "", api.BackupUntried, "nothing was compared"},
 		{"postgres", "", nil, "", api.BackupDamaged, "its end is missing"},

@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/remote"
+	"slipway/server/vault"
 )
 
 // Store is the replicated state.
@@ -19,17 +20,6 @@ type Store interface {
 	View() *state.View
 	// Next returns a view whose index is above after, as soon as there is one.
 	Next(ctx context.Context, after uint64) (*state.View, error)
-}
-
-// Stream is an open stream to an agent.
-type Stream = interface {
-	Send(f *pb.Frame) error
-	Recv() (*pb.Frame, error)
-}
-
-// Agents opens streams to the agents of nodes. A stream ends with its context.
-type Agents interface {
-	OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (Stream, error)
 }
 
 // Objects stores the archives, on every server.
@@ -52,9 +42,10 @@ type Secrets interface {
 // Config configures a Runner.
 type Config struct {
 	Store   Store
-	Agents  Agents
+	Agents  remote.Agents
 	Objects Objects
 	Secrets Secrets
+	Vault   *vault.Store
 	// Bucket returns the bucket that gets every backup.
 	Bucket func(s *state.BackupStore) (Bucket, error)
 	// Spread copies an object to the servers, and returns when a majority has it.
