@@ -21,7 +21,7 @@ type Login struct {
 
 // LoginOf returns the login of the owner of a Postgres server, from the variables of its process.
 func LoginOf(env map[string]string) Login {
-	return Login{User: env["POSTGRES_USER"], Password: env["POSTGRES_PASSWORD"], Database: "template1"}
+	return Login{User: env["POSTGRES_USER"], Password: env["POSTGRES_PASSWORD"], Database: "postgres"}
 }
 
 // postgresPort is the port of each Postgres that the rack runs.
