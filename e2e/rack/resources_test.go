@@ -307,6 +307,12 @@ func (r *rack) convoxHasThem(app string) {
 	if got := c.socket("/proxy/"+cache.Hostname()+"/"+cache.Port(), "PING\r\n"); !strings.HasPrefix(got, "-NOAUTH") {
 		r.T.Errorf("redis answers %q through a proxy", got)
 	}
+	keys := c.call("GET", "/apps/"+app+"/resources/cache/data", nil)
+	r.In("DEL seen\n").Must("resources", "console", "cache", "-a", app)
+	if status, said := c.try("PUT", "/apps/"+app+"/resources/cache/data", "application/octet-stream", strings.NewReader(keys)); status != http.StatusOK {
+		r.T.Errorf("an import into redis: %d %s", status, said)
+	}
+	contains(r.T, "redis after an import", r.In("GET seen\n").Must("resources", "console", "cache", "-a", app), "42")
 	dump := c.call("GET", at+"/data", nil)
 	contains(r.T, "export", dump, "CREATE TABLE public.visits", "database dump complete")
 	if status, said := c.try("PUT", at+"/data", "application/octet-stream", strings.NewReader(dump)); status == http.StatusOK || !strings.Contains(said, "already exists") {

@@ -1,8 +1,8 @@
 package tools
 
 // Redis returns the tools of Redis and Valkey, whose programs have different names. They load a dump with a second
-// server on another port, because a server reads a dump only when it starts. The real server then replicates from it.
-// Keys with an expiry are not counted.
+// server on another port, because a server reads a dump only when it starts. The real server then replicates from it,
+// or gets its keys one by one in an import. Keys with an expiry are not counted.
 func Redis(server, client string) Tools {
 	count := func(at string) string {
 		return `keyspace=$(` + client + at + ` info keyspace) || exit 1
@@ -11,7 +11,8 @@ echo "$keyspace" | tr -d '\r' | while IFS=:=, read -r db _ keys _ expires _; do 
 `
 	}
 	ready, export := awaitServer(client+" ping | grep PONG"), "exec "+client+" --rdb -"
-	load := ready + "server=" + server + " client=" + client + "\n" + script("common.sh", "redis_load.sh")
+	programs := "server=" + server + " client=" + client + "\n"
+	load := ready + programs + script("common.sh", "redis_load.sh")
 	// The data are safe when the server has rewritten its append-only file. It tries again if that fails.
 	follow := client + ` replicaof "$from" "${port:-6390}" >/dev/null || exit 1
 give_up() { ` + client + ` replicaof no one >/dev/null; echo "$1" >&2; exit 1; }
@@ -31,6 +32,7 @@ done
 	return Tools{
 		Console: "exec " + client + ` ${RESOURCE_HOST:+-h "$RESOURCE_HOST" -p "$RESOURCE_PORT"} $RESOURCE_TLS`,
 		Export:  export, Backup: export, Count: count(""),
+		Import: programs + script("common.sh", "receive.sh", "redis_import.sh"),
 		Connections: `n=$(` + client +
 			` info clients | tr -d '\r' | sed -n 's/^connected_clients://p') && echo "$((n - 1)) $(` + client +
 			` config get maxclients | tail -n 1)"`,

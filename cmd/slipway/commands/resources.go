@@ -175,7 +175,9 @@ func (s CLI) importResourceCommand() *cobra.Command {
 		Use: "import RESOURCE", Short: "Import a dump into a database", Args: shell.Between(1, 1),
 		Long: "Import a dump into a database: SQL, compressed with gzip or not, or for postgres the output of\n" +
 			"`pg_dump -Fc`. The import starts when the whole dump has arrived; a dump without its end is refused.\n" +
-			"If the import fails, the database keeps the data it had before.",
+			"If the import fails, the database keeps the data it had before.\n\n" +
+			"Redis and valkey take an RDB file, compressed or not. Its keys replace those with the same names, and\n" +
+			"other keys stay. A file that is damaged, too new or too large for the memory changes nothing.",
 		Example: "  slipway resources import database -f shop.sql\n  slipway resources import database < shop.sql.gz",
 	})
 	c.Flags().StringVarP(&file, "file", "f", "", "file to read (default: standard input)")
