@@ -38,6 +38,12 @@ func (s *Store) Leader() (id, addr string) {
 	return string(i), string(a)
 }
 
+// Term returns the newest term that this server knows, and whether it leads in that term.
+func (s *Store) Term() (term uint64, leads bool) {
+	term = s.raft.CurrentTerm()
+	return term, s.IsLeader() && s.raft.CurrentTerm() == term
+}
+
 // LeaderChanges sends true when this server becomes the leader, and false when it stops being the leader.
 func (s *Store) LeaderChanges() <-chan bool { return s.watchdog.leading }
 

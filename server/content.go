@@ -16,6 +16,7 @@ import (
 	"slipway/server/objects"
 	"slipway/server/registry"
 	"slipway/server/registry/peers"
+	"slipway/server/vault"
 )
 
 // spreadMax is how long a build or an upload waits for most servers to have its content.
@@ -137,6 +138,7 @@ func (s *Server) spreadSource(ctx context.Context, digest string) error {
 func (s *Server) routePeers(mux *http.ServeMux) {
 	mux.Handle(registry.PeerPath, s.registry.PeerHandler(s.fromServer))
 	mux.Handle(objects.PeerPath, s.sources.Handler(s.fromServer))
+	mux.Handle(vault.PeerPath, s.vault.Handler(s.fromServer))
 	mux.Handle("POST "+peerLogsPath, peerHandler(s.cfg.Lines, s.fromServer))
 	mux.Handle("POST "+peerMetricsPath, peerHandler(answerMetrics(s.history), s.fromServer))
 }

@@ -84,6 +84,7 @@ func (s *Server) term(ctx context.Context) error {
 	group.Go(func() error { return s.control.EndSessions(ctx) })
 	group.Go(func() error { return s.control.WatchTroubles(ctx) })
 	group.Go(func() error { return s.backups.Run(ctx) })
+	group.Go(func() error { return s.mirrorVault(ctx) })
 	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
 		return certificates.RotateTickets(ctx,

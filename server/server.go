@@ -128,6 +128,7 @@ type Server struct {
 	asking   *http.Client // for questions to the other servers
 	sources  *objects.Store
 	vault    *vault.Store
+	bucket   atomic.Pointer[openedBucket] // see openBucket
 	metrics  *metrics
 	history  *history.Store
 	grpc     *grpc.Server
@@ -192,15 +193,15 @@ func (s *Server) openServices() (err error) {
 	if s.sources, err = objects.Open(filepath.Join(s.cfg.Dir, "sources")); err != nil {
 		return err
 	}
-	if s.vault, err = vault.Open(filepath.Join(s.cfg.Dir, "vault")); err != nil {
-		return err
-	}
 	if s.history, err = history.Open(filepath.Join(s.cfg.Dir, "metrics"), s.cfg.Log); err != nil {
 		return err
 	}
 	s.guard = auth.NewGuard(s.store, time.Now)
 	s.guard.Check(s.identity.Check)
 	s.asking = s.peerClient()
+	if s.vault, err = s.openVault(); err != nil {
+		return err
+	}
 	s.registry, err = registry.New(registry.Config{
 		Root: filepath.Join(s.cfg.Dir, "registry"), HTTPSecret: s.keyring.Digest([]byte("registry")),
 		Authorize: s.mayUseImages, Logger: s.cfg.Log,
@@ -220,13 +221,7 @@ func (s *Server) openServices() (err error) {
 	s.backups = backups.New(backups.Config{
 		Store: s.store, Agents: tunnels{s}, Objects: s.sources, Secrets: secrets, Spread: s.spreadSource, Rand: randomSeed,
 		Vault: s.vault, Now: time.Now, Log: s.cfg.Log,
-		Bucket: func(at *state.BackupStore) (backups.Bucket, error) {
-			key, err := secrets.Store(at)
-			if err != nil {
-				return nil, err
-			}
-			return backups.OpenBucket(at.Info(), key)
-		},
+		Bucket: func(at *state.BackupStore) (backups.Bucket, error) { return s.openBucket(at) },
 	})
 	s.targets = aws.NewTargets(s.aws())
 	s.provider = s.newProvider(secrets)
@@ -326,6 +321,7 @@ func (s *Server) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.lead(ctx) })
 	group.Go(func() error { return s.keepContent(ctx) })
+	group.Go(func() error { s.vault.Run(ctx); return nil })
 	group.Go(func() error { return s.collect(ctx) })
 	group.Go(func() error {
 		s.history.Record(ctx, s.cfg.serverRecord(s.identity.Name().ID).Name,

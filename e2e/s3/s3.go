@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"crypto/md5" //nolint:gosec // required by the protocol
 	"encoding/hex"
+	"encoding/xml"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +25,7 @@ type Server struct {
 	files map[string][]byte
 	parts map[string]map[int][]byte // by upload ID
 	spoil bool
+	fault Fault
 	// settings are the answers about settings of the bucket, by the name in the query.
 	settings map[string]string
 }
@@ -74,6 +77,46 @@ func (s *Server) Spoil(spoil bool) {
 	s.spoil = spoil
 }
 
+// Fault is a way in which the server fails.
+type Fault int
+
+// The faults.
+const (
+	None Fault = iota
+	Away       // it refuses every request
+	Full       // it refuses to store
+)
+
+// Fail sets how the server fails from now on.
+func (s *Server) Fail(f Fault) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.fault = f
+}
+
+// Damage flips a bit in a file.
+func (s *Server) Damage(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	body := bytes.Clone(s.files[name])
+	body[len(body)/2] ^= 1
+	s.files[name] = body
+}
+
+// Lose removes a file.
+func (s *Server) Lose(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.files, name)
+}
+
+// Files returns all files by name. Their contents must not be changed.
+func (s *Server) Files() map[string][]byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.files)
+}
+
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if code := s.refuses(r); code != "" {
@@ -90,13 +133,28 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, "IncompleteBody")
 		return
 	}
+	held := httptest.NewRecorder() // a client that reads slowly must not hold up the others
+	s.serve(held, r, name, body)
+	maps.Copy(w.Header(), held.Header())
+	w.WriteHeader(held.Code)
+	_, _ = held.Body.WriteTo(w) // an error means that the client is gone
+}
+
+// serve answers a request that is allowed.
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, name string, body []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.setting(w, r) {
 		return
 	}
-	query := r.URL.Query()
+	query, bucket := r.URL.Query(), s.Bucket
 	switch upload := query.Get("uploadId"); {
+	case s.fault == Away:
+		refuse(w, http.StatusNotImplemented, "Maintenance") // a status that clients do not retry by themselves
+	case s.fault == Full && r.Method == http.MethodPut:
+		refuse(w, http.StatusForbidden, "QuotaExceeded")
+	case query.Has("list-type"):
+		s.list(w, query.Get("prefix"), query.Get("continuation-token"))
 	case query.Has("location"):
 		answer(w, `<LocationConstraint></LocationConstraint>`)
 	case r.Method == http.MethodPost && query.Has("uploads"):
@@ -123,6 +181,34 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.serveFile(w, r, name)
 	}
+}
+
+// pageMax is how many names an answer lists.
+const pageMax = 1000
+
+// list answers with the files that have a prefix, from the one after a name on.
+func (s *Server) list(w http.ResponseWriter, prefix, after string) {
+	type object struct {
+		Key  string
+		Size int
+	}
+	page := struct {
+		XMLName               xml.Name `xml:"ListBucketResult"`
+		IsTruncated           bool
+		NextContinuationToken string
+		Contents              []object
+	}{}
+	for _, name := range slices.Sorted(maps.Keys(s.files)) {
+		if !strings.HasPrefix(name, prefix) || name <= after {
+			continue
+		}
+		if page.IsTruncated = len(page.Contents) == pageMax; page.IsTruncated {
+			break
+		}
+		page.Contents, page.NextContinuationToken = append(page.Contents, object{name, len(s.files[name])}), name
+	}
+	text, _ := xml.Marshal(page) // strings and numbers never fail
+	answer(w, "%s", text)
 }
 
 func (s *Server) put(name string, body []byte) {

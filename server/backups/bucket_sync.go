@@ -17,7 +17,7 @@ import (
 
 // Bucket stores archives outside the rack.
 type Bucket interface {
-	Put(ctx context.Context, name string, f *os.File) error
+	Put(ctx context.Context, name string, r io.Reader, size int64) error
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 	// Remove succeeds if there is no such file.
 	Remove(ctx context.Context, name string) error
@@ -108,7 +108,11 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 // upload stores an archive and reads it back. Only then does it count as stored.
 func (r *Runner) upload(ctx context.Context, bucket Bucket, b *api.Backup, f *os.File) error {
 	name := r.objectName(state.BackupName(b))
-	if err := bucket.Put(ctx, name, f); err != nil {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if err := bucket.Put(ctx, name, f, info.Size()); err != nil {
 		return err
 	}
 	back, err := bucket.Get(ctx, name)

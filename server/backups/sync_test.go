@@ -69,7 +69,7 @@ type fakeBucket struct {
 	spoil bool
 }
 
-func (p *fakeBucket) Put(_ context.Context, name string, f *os.File) error {
+func (p *fakeBucket) Put(_ context.Context, name string, f io.Reader, _ int64) error {
 	b, err := io.ReadAll(f)
 	if p.spoil {
 		b[0] ^= 1

@@ -1,4 +1,4 @@
-package backups
+package bucket
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ const settingMax = 64 << 10
 
 // Advise returns what the operator may want to change in the settings of the bucket, which the rack leaves alone.
 // Services that do not know these settings get no advice.
-func (b *s3Bucket) Advise(ctx context.Context) (notes []string) {
+func (b *Client) Advise(ctx context.Context) (notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, b.check)
 	defer cancel()
 	switch closed, code := b.closed(ctx); {
@@ -50,7 +50,7 @@ const incompleteNote = "the parts of interrupted uploads stay in the bucket; add
 
 // closed asks whether all kinds of public access are blocked. code is why there is no answer; "" if there is one. The
 // client of the bucket does not know this setting.
-func (b *s3Bucket) closed(ctx context.Context) (closed bool, code string) {
+func (b *Client) closed(ctx context.Context) (closed bool, code string) {
 	at, err := url.JoinPath(b.at.Endpoint, b.at.Bucket)
 	if err != nil {
 		return false, "no URL"
@@ -62,7 +62,7 @@ func (b *s3Bucket) closed(ctx context.Context) (closed bool, code string) {
 	r.Close = true
 	r.Header.Set("X-Amz-Content-Sha256", emptySum)
 	r = signer.SignV4(*r, b.at.AccessKey, b.secret, "", cmp.Or(b.at.Region, "us-east-1"))
-	res, err := bucketTransport().RoundTrip(r)
+	res, err := transport().RoundTrip(r)
 	if err != nil {
 		return false, "no answer"
 	}

@@ -1,4 +1,4 @@
-package backups
+package bucket
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,25 +17,25 @@ import (
 	"slipway/api"
 )
 
-// s3Bucket stores files in a bucket of a service with the S3 protocol, such as AWS, MinIO, Ceph or Cloudflare R2.
+// Client stores files in a bucket of a service with the S3 protocol, such as AWS, MinIO, Ceph or Cloudflare R2.
 //
 // Its errors are for users: they name the bucket, the problem, and what to do. If the service hangs, a call fails
 // after idleMax instead of blocking a goroutine forever. No file is held in memory.
-type s3Bucket struct {
+type Client struct {
 	client *minio.Client
 	at     api.BackupStore
 	secret string
 	check  time.Duration // how long Check waits
 }
 
-// bucketCheckMax limits Check, because a user waits for it.
-const bucketCheckMax = 20 * time.Second
+// checkMax limits Check, because a user waits for it.
+const checkMax = 20 * time.Second
 
-// bucketTriesMax is how often a request is tried if the service does not answer, or answers with a temporary error.
-const bucketTriesMax = 3
+// triesMax is how often a request is tried if the service does not answer, or answers with a temporary error.
+const triesMax = 3
 
-// OpenBucket returns a client of a bucket. It sends no request yet.
-func OpenBucket(at api.BackupStore, secret string) (*s3Bucket, error) {
+// Open returns a client of a bucket. It sends no request yet.
+func Open(at api.BackupStore, secret string) (*Client, error) {
 	u, err := url.Parse(at.Endpoint)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.Trim(u.Path, "/") != "" ||
 		u.RawQuery != "" || u.User != nil {
@@ -43,27 +43,47 @@ func OpenBucket(at api.BackupStore, secret string) (*s3Bucket, error) {
 	}
 	client, err := minio.New(u.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(at.AccessKey, secret, ""), Secure: u.Scheme == "https", Region: at.Region,
-		Transport: bucketTransport(), MaxRetries: bucketTriesMax,
+		Transport: transport(), MaxRetries: triesMax,
 	})
 	if err != nil {
 		return nil, api.Errorf(api.CodeInvalid, "bucket %s: %w", at.URL(), err)
 	}
-	return &s3Bucket{client, at, secret, bucketCheckMax}, nil
+	return &Client{client, at, secret, checkMax}, nil
 }
 
-// Put stores a file from its beginning, and replaces one with the same name.
-func (b *s3Bucket) Put(ctx context.Context, name string, f *os.File) error {
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
+// URL returns the URL of the bucket.
+func (b *Client) URL() string { return b.at.URL() }
+
+// Put stores size bytes, and replaces a file with the same name.
+func (b *Client) Put(ctx context.Context, name string, r io.Reader, size int64) error {
 	// The transport protects the data. Callers that want to be sure read the file back.
-	_, err = b.client.PutObject(ctx, b.at.Bucket, name, f, info.Size(), minio.PutObjectOptions{DisableContentSha256: true})
+	_, err := b.client.PutObject(ctx, b.at.Bucket, name, r, size, minio.PutObjectOptions{DisableContentSha256: true})
 	return b.explain("write to", err)
 }
 
+// Object is a file in a bucket.
+type Object struct {
+	Name string
+	Size int64
+}
+
+// List returns the files whose names begin with a prefix, without it, sorted by name.
+func (b *Client) List(ctx context.Context, prefix string) (all []Object, err error) {
+	for o := range b.client.ListObjectsIter(ctx, b.at.Bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+		if o.Err != nil {
+			return nil, b.explain("list", o.Err)
+		}
+		all = append(all, Object{strings.TrimPrefix(o.Key, prefix), o.Size})
+	}
+	if ctx.Err() != nil { // the list ends early without an error
+		return nil, context.Cause(ctx)
+	}
+	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
 // Get reads a file. The reader returns errors of the transfer.
-func (b *s3Bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (b *Client) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	object, err := b.client.GetObject(ctx, b.at.Bucket, name, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, b.explain("read from", err)
@@ -73,7 +93,7 @@ func (b *s3Bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) 
 
 type objectReader struct {
 	*minio.Object
-	b *s3Bucket
+	b *Client
 }
 
 // Read implements io.Reader.
@@ -86,7 +106,7 @@ func (r *objectReader) Read(p []byte) (int, error) {
 }
 
 // Remove removes a file. It is no error if the file does not exist.
-func (b *s3Bucket) Remove(ctx context.Context, name string) error {
+func (b *Client) Remove(ctx context.Context, name string) error {
 	err := b.explain("remove from", b.client.RemoveObject(ctx, b.at.Bucket, name, minio.RemoveObjectOptions{}))
 	if api.CodeOf(err) == api.CodeNotFound {
 		return nil
@@ -94,8 +114,8 @@ func (b *s3Bucket) Remove(ctx context.Context, name string) error {
 	return err
 }
 
-// Check writes a file, reads it back and removes it.
-func (b *s3Bucket) Check(ctx context.Context) error {
+// Check writes a file, reads it back, lists it and removes it.
+func (b *Client) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, b.check,
 		api.Errorf(api.CodeUnavailable, "%s does not answer within %s", b.at.Endpoint, b.check))
 	defer cancel()
@@ -103,23 +123,26 @@ func (b *s3Bucket) Check(ctx context.Context) error {
 	_, err := b.client.PutObject(ctx, b.at.Bucket, name, strings.NewReader(text), int64(len(text)),
 		minio.PutObjectOptions{DisableContentSha256: true})
 	if err != nil {
-		return bucketCause(ctx, b.explain("write to", err))
+		return cause(ctx, b.explain("write to", err))
 	}
 	defer func() { _ = b.Remove(ctx, name) }() // if this fails, only a few bytes stay
 	r, err := b.Get(ctx, name)
 	if err != nil {
-		return bucketCause(ctx, err)
+		return cause(ctx, err)
 	}
 	defer r.Close()
 	back, err := io.ReadAll(r)
 	if err == nil && string(back) != text {
 		err = api.Errorf(api.CodeInternal, "bucket %s: what was written is not what is read", b.at.URL())
 	}
-	return bucketCause(ctx, err)
+	if err == nil {
+		_, err = b.List(ctx, name)
+	}
+	return cause(ctx, err)
 }
 
-// bucketCause returns the cause of ctx's end instead of err, if ctx has ended.
-func bucketCause(ctx context.Context, err error) error {
+// cause returns the cause of ctx's end instead of err, if ctx has ended.
+func cause(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -127,7 +150,7 @@ func bucketCause(ctx context.Context, err error) error {
 }
 
 // explain turns an error into one for the user who configured the bucket.
-func (b *s3Bucket) explain(what string, err error) error {
+func (b *Client) explain(what string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -148,7 +171,9 @@ func (b *s3Bucket) explain(what string, err error) error {
 		code, text = api.CodeInvalid, fmt.Sprintf("the secret key is not that of access key %s", b.at.AccessKey)
 	case "AccessDenied":
 		code, text = api.CodeInvalid,
-			fmt.Sprintf("access key %s may not do that; it has to read, write and delete", b.at.AccessKey)
+			fmt.Sprintf("access key %s may not do that; it has to read, write, list and delete", b.at.AccessKey)
+	case "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "InsufficientStorage", "StorageFull":
+		code, text = api.CodeExhausted, "it is full; make room there, or raise its quota"
 	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
 		code, text = api.CodeInvalid, "it is in another region: "+answer.Message
 	case "":

@@ -1,4 +1,4 @@
-package backups
+package bucket
 
 import (
 	"context"
@@ -13,11 +13,11 @@ const idleMax = time.Minute
 // dialMax limits the time to connect.
 const dialMax = 10 * time.Second
 
-// bucketTransport returns a transport that fails if the service hangs, but not if it is slow.
-func bucketTransport() http.RoundTripper {
+// transport returns a transport that fails if the service hangs, but not if it is slow.
+func transport() http.RoundTripper {
 	dialer := &net.Dialer{Timeout: dialMax}
 	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: false, TLSHandshakeTimeout: dialMax, MaxIdleConnsPerHost: 4,
+		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: false, TLSHandshakeTimeout: dialMax, MaxIdleConnsPerHost: 8,
 		IdleConnTimeout:    idleMax / 2,
 		DisableCompression: true, // or lengths would not be those of the file
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {

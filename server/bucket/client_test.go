@@ -1,4 +1,4 @@
-package backups
+package bucket
 
 import (
 	"bytes"
@@ -28,9 +28,9 @@ func serve(t *testing.T) (*s3.Server, api.BackupStore) {
 	return s, api.BackupStore{Endpoint: server.URL, Bucket: "backups", AccessKey: "ann"}
 }
 
-func open(t *testing.T, at api.BackupStore, secret string) *s3Bucket {
+func open(t *testing.T, at api.BackupStore, secret string) *Client {
 	t.Helper()
-	b, err := OpenBucket(at, secret)
+	b, err := Open(at, secret)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestForeignServer(t *testing.T) {
 }
 
 // keeps stores files of different sizes in a bucket, reads them back, and removes one.
-func keeps(t *testing.T, b *s3Bucket) {
+func keeps(t *testing.T, b *Client) {
 	t.Helper()
 	for name, size := range map[string]int{"rack/shop/small": 100, "rack/shop/large": 40 << 20, "rack/shop/none": 0} {
 		want := bytes.Repeat([]byte("0123456789abcdef"), size/16+1)[:size]
@@ -80,7 +80,7 @@ func keeps(t *testing.T, b *s3Bucket) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		if err := b.Put(t.Context(), name, f); err != nil {
+		if err := b.Put(t.Context(), name, f, int64(size)); err != nil {
 			t.Fatal(err)
 		}
 		r, err := b.Get(t.Context(), name)
@@ -92,6 +92,10 @@ func keeps(t *testing.T, b *s3Bucket) {
 		if err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: %d of %d bytes come back: %v", name, len(got), len(want), err)
 		}
+	}
+	want := []Object{{"large", 40 << 20}, {"none", 0}, {"small", 100}}
+	if got, err := b.List(t.Context(), "rack/shop/"); err != nil || !slices.Equal(got, want) {
+		t.Errorf("the list is %v: %v", got, err)
 	}
 	if err := b.Remove(t.Context(), "rack/shop/small"); err != nil {
 		t.Error(err)
@@ -139,7 +143,7 @@ func TestBucketSaysWhatIsWrong(t *testing.T) {
 		}
 	}
 	for _, endpoint := range []string{"", "s3.example.com", "ftp://s3.example.com", "https://s3.example.com/bucket", "https://ann:x@s3.example.com"} {
-		if _, err := OpenBucket(api.BackupStore{Endpoint: endpoint, Bucket: "b", AccessKey: "ann"}, "s"); api.CodeOf(err) != api.CodeInvalid {
+		if _, err := Open(api.BackupStore{Endpoint: endpoint, Bucket: "b", AccessKey: "ann"}, "s"); api.CodeOf(err) != api.CodeInvalid {
 			t.Errorf("endpoint %q: %v", endpoint, err)
 		}
 	}
