@@ -117,6 +117,8 @@ type BuildOptions struct {
 	Development bool `json:"development,omitempty"`
 	// Promote deploys the release as soon as it is created, whether or not the client still waits.
 	Promote bool `json:"promote,omitempty"`
+	// Rehearse gives that deployment a rehearsal.
+	Rehearse bool `json:"rehearse,omitzero" since:"12"`
 	// Moves is the resource whose data have moved to where the manifest of this build has it. Only the rack sets it.
 	Moves ResourceName `json:"moves,omitempty" since:"10"`
 }

@@ -50,6 +50,8 @@ type Deployment struct {
 	Hooked bool `json:"hooked,omitzero" since:"3"`
 	// Canaries are the services whose clients move share by share.
 	Canaries *CanarySteps `json:"canaries,omitempty" since:"6"`
+	// Rehearsal runs the hooks on copies of the databases first; nil for none.
+	Rehearsal *Rehearsal `json:"rehearsal,omitempty" since:"12"`
 }
 
 // Failure is the evidence for a failed deployment, taken from the process that made it fail.
@@ -71,6 +73,8 @@ type Receipt struct {
 	// Verified means that every wanted copy is ready, and that no copy of another release is alive.
 	Verified bool          `json:"verified"`
 	Took     time.Duration `json:"took"`
+	// Rehearsal is the result of the rehearsal; nil if there was none.
+	Rehearsal *Rehearsal `json:"rehearsal,omitempty" since:"12"`
 }
 
 // ServiceReceipt is the part of a receipt about one service.

@@ -213,6 +213,8 @@ type RunSpec struct {
 	// Hook is the hook that the process runs, and Deployment the deployment that it belongs to.
 	Hook       Hook         `json:"hook,omitempty" since:"3"`
 	Deployment DeploymentID `json:"deployment,omitempty" since:"3"`
+	// Rehearsal is set if the process is part of the rehearsal of that deployment. Hook is "" then.
+	Rehearsal *RehearsalRun `json:"rehearsal,omitempty" since:"12"`
 	// Backup is the backup that is loaded into the process, a separate database, to verify it.
 	Backup BackupID `json:"backup,omitempty" since:"4"`
 	// Restore is the backup that is loaded into the process, a separate database, to fill a new generation of its volume.

@@ -87,6 +87,8 @@ type ServiceSpec struct {
 	Resource string `json:"resource,omitempty" since:"3"`
 	// Hooks are the points of a deployment at which the service runs a command once.
 	Hooks []Hook `json:"hooks,omitempty" since:"3"`
+	// Rehearse gives each deployment of a new build a rehearsal.
+	Rehearse bool `json:"rehearse,omitzero" since:"12"`
 	// Backups is how many backups of a resource are kept; 0 means BackupsDefault, and a negative number turns backups
 	// off.
 	Backups int `json:"backups,omitempty" since:"4"`

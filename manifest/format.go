@@ -7,7 +7,7 @@ const (
 	formatFiles       = 5  // processes get files and directories, and run commands beside the main one
 	formatBalancers   = 6  // balancers, canaries, http, log drains and the choice of certificates
 	formatSleep       = 7  // a service can scale to zero, by queries, and have metrics of its own
-	formatWatch       = 12 // deployment.overlap, deployment.watch and health.ports
+	formatWatch       = 12 // deployment.overlap, deployment.watch, health.ports and hooks.rehearse
 )
 
 // unsupported is what the format of a rack does not support yet.

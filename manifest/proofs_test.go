@@ -19,6 +19,7 @@ var proofs = map[string]string{
 	"configs[].value":                                       "e2e/rack/files_test.go filesAreGiven",
 	"hooks.after-promote":                                   "server/testdata/stories/hooks.txt",
 	"hooks.before-promote":                                  "server/testdata/stories/hooks.txt",
+	"hooks.rehearse":                                        "e2e/rack/rehearsal_test.go",
 	"initContainer.command":                                 "e2e/rack/files_test.go copiesArePrepared",
 	"initContainer.configMounts[].dir":                      "e2e/rack/files_test.go copiesArePrepared",
 	"initContainer.configMounts[].filename":                 "e2e/rack/files_test.go copiesArePrepared",

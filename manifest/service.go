@@ -58,6 +58,16 @@ func (l *loader) hooks(s *Service, n *tree.Node) {
 		s.Hooks[hook] = command
 		s.Spec.Hooks = append(s.Spec.Hooks, hook)
 	}
+	switch rehearse := n.Get("hooks", "rehearse"); {
+	case !rehearse.Flag(false):
+	case s.Hooks[api.HookBefore] == nil:
+		l.Problem(rehearse, "service %s has no hook %s to rehearse", s.Spec.Name, api.HookBefore).
+			Hint("add the hook, or remove rehearse")
+	case l.lacks.watch: // to ignore the key would run the hook on the real data first
+		l.Problem(rehearse, "this rack cannot rehearse yet").Hint("finish its upgrade: slipway rack upgrade --finish")
+	default:
+		s.Spec.Rehearse = true
+	}
 }
 
 // environment reads the declarations of the app and then of the service, and resolves their values.

@@ -33,6 +33,9 @@ func recordedNodes(s State, k api.ServiceKey, records []*api.VolumeRecord) iter.
 // which has the image, unless that node has lost them. A restore that reserves less than the database must stay there,
 // because the database will follow it.
 func separate(s State, p *api.Process, q *request) (home api.NodeID) {
+	if p.Rehearses() == api.RehearsesData { // any node will do, but not one whose disk is nearly full
+		q.volumeNode = ""
+	}
 	if p.Run == nil || p.Run.Backup == "" && p.Run.Restore == "" || q.volumeNode == "" {
 		return ""
 	}

@@ -10,6 +10,7 @@ import (
 	"slipway/server/aws"
 	"slipway/server/certificates"
 	"slipway/server/control"
+	"slipway/server/rehearsals"
 )
 
 const (
@@ -85,6 +86,10 @@ func (s *Server) term(ctx context.Context) error {
 	group.Go(func() error { return s.control.WatchTroubles(ctx) })
 	group.Go(func() error { return s.backups.Run(ctx) })
 	group.Go(func() error { return s.mirrorVault(ctx) })
+	group.Go(func() error {
+		return rehearsals.Run(ctx, rehearsals.Config{Store: s.store, Agents: tunnels{s},
+			Secrets: control.NewSecrets(s.keyring), Rand: randomSeed, Now: time.Now, Log: s.cfg.Log})
+	})
 	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
 		return certificates.RotateTickets(ctx,

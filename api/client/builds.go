@@ -70,6 +70,11 @@ type Build struct {
 
 // CreateBuild starts a build.
 func (c *Client) CreateBuild(ctx context.Context, app api.AppName, b Build) (api.BuildInfo, error) {
+	if b.Options.Rehearse {
+		if err := c.checkRehearses(ctx); err != nil {
+			return api.BuildInfo{}, err
+		}
+	}
 	return one[api.BuildInfo](c.rpc.CreateBuild(ctx, &pb.CreateBuildRequest{
 		App: string(app), Source: b.Source, Manifest: b.Manifest, ManifestFile: b.ManifestFile,
 		Description: b.Description, GitSha: b.GitSHA, Options: pb.Marshal(b.Options), RequestId: requestID(),

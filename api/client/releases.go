@@ -72,6 +72,30 @@ func (c *Client) Promote(ctx context.Context, app api.AppName, release string) (
 		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
 }
 
+// PromoteRehearsed is Promote with a rehearsal first.
+func (c *Client) PromoteRehearsed(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
+	if err := c.checkRehearses(ctx); err != nil {
+		return api.Deployment{}, err
+	}
+	return one[api.Deployment](c.rpc.PromoteRehearsed(ctx,
+		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
+}
+
+// rehearsalFormat is the first format of a rack with rehearsals.
+const rehearsalFormat = 12
+
+// checkRehearses returns an error for a rack without rehearsals. An older one would ignore the option of a build, and
+// run the hook on the real data.
+func (c *Client) checkRehearses(ctx context.Context) error {
+	u, err := c.PlanUpgrade(ctx)
+	if err != nil || u.Format >= rehearsalFormat {
+		return err
+	}
+	return api.Errorf(api.CodeConflict,
+		"the rack has format %d, and a rehearsal needs format %d; nothing was deployed; see: slipway rack upgrade",
+		u.Format, rehearsalFormat)
+}
+
 // Rollback creates a release with the build and environment of an old one, and starts its deployment.
 func (c *Client) Rollback(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
 	return one[api.Deployment](c.rpc.Rollback(ctx,

@@ -64,6 +64,7 @@ const (
 	Control_GetEnv_FullMethodName                     = "/slipway.v1.Control/GetEnv"
 	Control_SetEnv_FullMethodName                     = "/slipway.v1.Control/SetEnv"
 	Control_Promote_FullMethodName                    = "/slipway.v1.Control/Promote"
+	Control_PromoteRehearsed_FullMethodName           = "/slipway.v1.Control/PromoteRehearsed"
 	Control_Rollback_FullMethodName                   = "/slipway.v1.Control/Rollback"
 	Control_ListDeployments_FullMethodName            = "/slipway.v1.Control/ListDeployments"
 	Control_GetDeployment_FullMethodName              = "/slipway.v1.Control/GetDeployment"
@@ -196,6 +197,7 @@ type ControlClient interface {
 	GetEnv(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*EnvReply, error)
 	SetEnv(ctx context.Context, in *SetEnvRequest, opts ...grpc.CallOption) (*Document, error)
 	Promote(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	PromoteRehearsed(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	Rollback(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	// Deployments.
 	ListDeployments(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -740,6 +742,16 @@ func (c *controlClient) Promote(ctx context.Context, in *ObjectRequest, opts ...
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_Promote_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PromoteRehearsed(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PromoteRehearsed_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1620,6 +1632,7 @@ type ControlServer interface {
 	GetEnv(context.Context, *ObjectRequest) (*EnvReply, error)
 	SetEnv(context.Context, *SetEnvRequest) (*Document, error)
 	Promote(context.Context, *ObjectRequest) (*Document, error)
+	PromoteRehearsed(context.Context, *ObjectRequest) (*Document, error)
 	Rollback(context.Context, *ObjectRequest) (*Document, error)
 	// Deployments.
 	ListDeployments(context.Context, *AppRequest) (*Documents, error)
@@ -1863,6 +1876,9 @@ func (UnimplementedControlServer) SetEnv(context.Context, *SetEnvRequest) (*Docu
 }
 func (UnimplementedControlServer) Promote(context.Context, *ObjectRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method Promote not implemented")
+}
+func (UnimplementedControlServer) PromoteRehearsed(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PromoteRehearsed not implemented")
 }
 func (UnimplementedControlServer) Rollback(context.Context, *ObjectRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rollback not implemented")
@@ -2777,6 +2793,24 @@ func _Control_Promote_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).Promote(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PromoteRehearsed_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PromoteRehearsed(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PromoteRehearsed_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PromoteRehearsed(ctx, req.(*ObjectRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -4302,6 +4336,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Promote",
 			Handler:    _Control_Promote_Handler,
+		},
+		{
+			MethodName: "PromoteRehearsed",
+			Handler:    _Control_PromoteRehearsed_Handler,
 		},
 		{
 			MethodName: "Rollback",

@@ -25,7 +25,7 @@ done`
 	// The events of a dump must not run a second time.
 	rehearse := ready + `"$client" $as -e 'SET GLOBAL event_scheduler = OFF' </dev/null || exit 1
 ` + load + "replace"
-	return Tools{
+	t := Tools{
 		Console: login + `exec "$client" $as "$db"`,
 		Export:  login + `exec "$dump" $as $more ` + all + ` "$db"`,
 		Others:  login + script("mysql.sh") + "other_databases",
@@ -33,6 +33,7 @@ done`
 		Backup:  login + script("common.sh", "mysql.sh") + "backup",
 		Replace: load + "replace",
 		Count:   count,
+		Locks:   login + script("mysql_locks.sh"),
 		Connections: login +
 			`n=$("$client" $as -N -B -e "SHOW GLOBAL STATUS LIKE 'Threads_connected'; SELECT @@max_connections") && set -- $n && echo "$(($2 - 1)) $3"`,
 		Ready: ready, Rehearse: rehearse, Try: then(rehearse, count),
@@ -40,4 +41,8 @@ done`
 			`' COLLATE ', @@collation_database, ';')" "$db" || exit 1
 `,
 	}
+	if prefix == "MYSQL" { // MariaDB has a plugin for it
+		t.LocksFlags, t.LocksMemory = []string{"--performance-schema=ON"}, 256
+	}
+	return t
 }

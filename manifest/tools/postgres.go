@@ -27,6 +27,7 @@ func Postgres() Tools {
 		Backup:  postgresLogin + script("common.sh", "postgres.sh", "postgres_backup.sh"),
 		Replace: load + "replace",
 		Count:   postgresCount,
+		Locks:   postgresLogin + script("postgres_locks.sh"),
 		Connections: postgresLogin +
 			`exec psql -X -qAt -F ' ' -c "SELECT count(*) - 1, current_setting('max_connections') FROM pg_stat_activity WHERE backend_type = 'client backend'" "$POSTGRES_DB"`,
 		Ready: ready, Rehearse: rehearse, Try: then(rehearse, postgresCount),

@@ -128,6 +128,8 @@ func (c *change) apply(cmd Command) *api.Error {
 		return c.createDeployment(cmd)
 	case CancelDeployment:
 		return c.cancelDeployment(cmd)
+	case PutRehearsal:
+		return c.putRehearsal(cmd)
 	case canaryCommand:
 		return c.moveCanaries(cmd)
 	case UpdateDeployment:

@@ -102,6 +102,7 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 		over := *old
 		over.Status, over.Ended = api.DeploySuperseded, c.at
 		over.Cause = "release " + string(d.Release) + " was promoted"
+		c.stopRehearsal(&over)
 		c.saveDeployment(over)
 		c.event("deployment.superseded", a.Name, string(over.ID), over.Cause)
 	}
@@ -109,6 +110,7 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	if !cmd.AtOnce {
 		d.Canaries = beginCanary(r.Services)
 	}
+	c.beginRehearsal(&d, r)
 	a.Deployment = d.ID
 	c.saveApp(a)
 	c.saveDeployment(d)
@@ -152,7 +154,8 @@ func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
 	}
 	d := cmd.Deployment
 	d.App, d.Release, d.Previous, d.Author, d.Created = old.App, old.Release, old.Previous, old.Author, old.Created
-	d.Cancel, d.Canaries = d.Cancel || old.Cancel, old.Canaries
+	d.Cancel, d.Canaries, d.Rehearsal = d.Cancel || old.Cancel, old.Canaries, old.Rehearsal
+	c.stopRehearsal(&d)
 	if d.Status.Ended() && d.Ended.IsZero() {
 		d.Ended = c.at
 	}

@@ -61,6 +61,7 @@ func Later() map[uint32][]Command {
 		FormatCopies:  {ExpireApp{}},
 		FormatNotes:   {NoteEnd{}, NoteSession{}, PutValues{}, SetTargets{}, NoteTargets{}},
 		FormatVolumes: {
+			PutRehearsal{},
 			ReportDisk{}, RefuseTwin{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},
 		},

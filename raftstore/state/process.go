@@ -75,6 +75,11 @@ func (c *change) createProcess(cmd CreateProcess) *api.Error {
 			return api.Errorf(api.CodeConflict, "%s of %s ran in deployment %s already", p.Run.Hook, p.Service, p.Run.Deployment)
 		}
 	}
+	if p.Rehearses() != "" {
+		if _, ok := c.Rehearsing(p.Run.Deployment); !ok {
+			return rehearsalEnded(p.Run.Deployment)
+		}
+	}
 	p.Created, p.Observed = c.at, api.ProcessStatus{State: api.StatePending, Health: api.HealthUnknown}
 	c.saveProcess(p)
 	c.event("process.created", p.App, string(p.ID), p.Cause)

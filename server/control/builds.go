@@ -77,6 +77,9 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb
 	if err == nil {
 		err = s.readPages(ctx, build)
 	}
+	if err == nil && build.Options.Rehearse {
+		err = checkRehearsable(v, build.Services)
+	}
 	if err != nil {
 		return nil, pb.Error(err)
 	}

@@ -195,6 +195,7 @@ func (s *Server) buildDeployment(b *api.Build, release *api.Release) *api.Deploy
 	}
 	return &api.Deployment{
 		ID: api.NewIDs(s.cfg.Rand()).Deployment(), App: b.App, Release: release.ID, Author: b.Author,
+		Rehearsal: rehearsalIf(b.Options.Rehearse),
 	}
 }
 

@@ -108,7 +108,7 @@ func (s *Server) deploymentUpdate(v *state.View, d *api.Deployment) (api.Deploym
 		update.Services = append(update.Services, serviceInfo(v, a.Name, release, &release.Services[i]))
 	}
 	for p := range v.ProcessesOfApp(a.Name) {
-		hook := p.Run != nil && p.Run.Deployment == d.ID
+		hook := p.Run != nil && p.Run.Deployment == d.ID && p.Run.Hook != ""
 		if hook || p.Kind == api.KindService && (p.Live() || p.Created.After(d.Created)) {
 			info := processInfo(v, p)
 			if hook {

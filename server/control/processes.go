@@ -288,6 +288,9 @@ func (s *Server) commands(ctx context.Context, v *state.View) func(*api.Process)
 			if p.Run.Hook != "" {
 				return string(p.Run.Hook)
 			}
+			if role := p.Rehearses(); role != "" {
+				return role.Describe()
+			}
 			if p.Run.Backup != "" {
 				return "try backup " + string(p.Run.Backup)
 			}

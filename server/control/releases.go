@@ -44,11 +44,15 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*pb.Docum
 // Promote deploys a release; "" is the newest. It refuses a release that is older than the active one. To go back, use
 // Rollback, which creates a new release and so keeps the order.
 func (s *Server) Promote(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	return s.promoteWith(ctx, r, false)
+}
+
+func (s *Server) promoteWith(ctx context.Context, r *pb.ObjectRequest, rehearse bool) (*pb.Document, error) {
 	req := s.request(ctx, r.GetRequestId())
-	id := req.ids.Deployment()
+	asked := api.Deployment{ID: req.ids.Deployment(), Author: req.actor, Rehearsal: rehearsalIf(rehearse)}
 	var d *api.Deployment
 	err := s.retryConflicts(ctx, func(try string) (overtaken bool, err error) {
-		d, overtaken, err = s.promote(ctx, r, req, id, "deployment/"+try)
+		d, overtaken, err = s.promote(ctx, r, req, asked, "deployment/"+try)
 		return overtaken, err
 	})
 	return document(d, err)
@@ -56,13 +60,13 @@ func (s *Server) Promote(ctx context.Context, r *pb.ObjectRequest) (*pb.Document
 
 // promote is one attempt of Promote. step is the name of its command.
 func (s *Server) promote(
-	ctx context.Context, r *pb.ObjectRequest, req request, id api.DeploymentID, step string,
+	ctx context.Context, r *pb.ObjectRequest, req request, asked api.Deployment, step string,
 ) (d *api.Deployment, overtaken bool, err error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
 		return nil, false, err
 	}
-	if d, ok := v.Deployment(id); ok { // the call is a retry
+	if d, ok := v.Deployment(asked.ID); ok { // the call is a retry
 		return d, false, nil
 	}
 	release, err := findRelease(v, a, r.GetId())
@@ -80,10 +84,14 @@ func (s *Server) promote(
 	if err := checkPlaces(v, release, ""); err != nil {
 		return nil, false, err
 	}
+	if asked.Rehearsal != nil {
+		if err := checkRehearsable(v, release.Services); err != nil {
+			return nil, false, err
+		}
+	}
 	judged := a.Release
-	d, err = s.deploy(ctx, req, step, state.CreateDeployment{
-		Deployment: api.Deployment{ID: id, App: a.Name, Release: release.ID, Author: req.actor}, Active: &judged,
-	}, release)
+	asked.App, asked.Release = a.Name, release.ID
+	d, err = s.deploy(ctx, req, step, state.CreateDeployment{Deployment: asked, Active: &judged}, release)
 	if api.CodeOf(err) == api.CodeConflict {
 		_, now, err := s.readApp(ctx, r.GetApp())
 		overtaken = err == nil && now.Release != judged

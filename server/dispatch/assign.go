@@ -71,7 +71,8 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	mine := secret.Services[p.Service]
 	a.Env, a.Command, a.Moments = environment(v, p, release, build, spec, mine.Env), mine.Command, mine.Moments
 	a.InitImage = build.Images[api.InitImage(p.Service)]
-	if p.Kind != api.KindService { // only copies run commands beside the main one
+	asCopy := p.Kind == api.KindService || p.Rehearses() == api.RehearsesOld
+	if !asCopy { // only copies run commands beside the main one
 		a.Spec.InitContainer, a.Spec.Moments, a.Moments, a.InitImage = nil, nil, nil, api.Image{}
 	}
 	a.Configs, a.Secrets = secret.FilesOf(&a.Spec)
@@ -84,12 +85,19 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 			return a, err
 		}
 		maps.Copy(a.Env, own)
-		a.Spec.Health, a.Spec.Liveness, a.Spec.Startup = api.Health{Disabled: true}, nil, nil
+		if !asCopy {
+			a.Spec.Health, a.Spec.Liveness, a.Spec.Startup = api.Health{Disabled: true}, nil, nil
+		}
 		if p.Run != nil && p.Run.Backup != "" {
 			a.Spec.Grace = verifyGrace
 		}
 	}
 	tune(&a, mine.Command)
+	if p.Rehearses() != "" {
+		if err := rehearse(&a, p, secret.Resources); err != nil {
+			return api.Assignment{}, err
+		}
+	}
 	err = addGeneration(v, p, &a)
 	return a, err
 }
@@ -117,6 +125,10 @@ func task(p *api.Process, secret api.ReleaseSecrets, open secrets) ([]string, er
 		return secret.Timers[p.Run.Timer], nil
 	case p.Run != nil && p.Run.Hook != "":
 		return secret.Services[p.Service].Hooks[p.Run.Hook], nil
+	case p.Rehearses() == api.RehearsesHook:
+		return secret.Services[p.Service].Hooks[api.HookBefore], nil
+	case p.Rehearses() != "":
+		return secret.Services[p.Service].Command, nil
 	}
 	return open.Command(p)
 }

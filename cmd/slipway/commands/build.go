@@ -22,6 +22,7 @@ type BuildFlags struct {
 	noCache, development  bool
 	id                    bool
 	promote               bool // not a flag: set by deploy, not by build
+	rehearse              bool // a flag of deploy only
 	create                bool // not a flag: create the app if it does not exist
 	// commit is the commit of the source; if it is "", git is asked. Not a flag.
 	commit string
@@ -106,7 +107,7 @@ func (s CLI) Build(
 	if err != nil {
 		return b, err
 	}
-	options.Promote = f.promote
+	options.Promote, options.Rehearse = f.promote, f.rehearse
 	m, err := source.ReadManifest(dir, f.manifest)
 	if err != nil {
 		return b, err

@@ -21,8 +21,8 @@ func (s CLI) deployCommand() *cobra.Command {
 			"command ends when every new copy is ready and the old release has stopped. If the new release does\n" +
 			"not become healthy, the rack rolls back to the old one and the command exits with 10.\n" +
 			"After the upload, the deployment runs on the rack, and continues if you interrupt this command. To\n" +
-			"follow it again, from any machine, use --attach.",
-		Example: "  slipway deploy\n  slipway deploy -d \"fix the login\"\n  slipway deploy --attach",
+			"follow it again, from any machine, use --attach.\n\n" + rehearseHelp,
+		Example: "  slipway deploy\n  slipway deploy -d \"fix the login\"\n  slipway deploy --rehearse\n  slipway deploy --attach",
 		Args:    shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
 			dir := shell.Directory(args)
@@ -31,6 +31,9 @@ func (s CLI) deployCommand() *cobra.Command {
 				return err
 			}
 			s.Quiet = f.id
+			if attach && f.rehearse {
+				return shell.Usage("--attach starts no deployment, so there is none to rehearse")
+			}
 			if attach {
 				return s.attachDeployment(ctx, rack, app, PromoteFlags{Wait: wait, id: f.id})
 			}
@@ -45,6 +48,7 @@ func (s CLI) deployCommand() *cobra.Command {
 	f.add(c.Flags())
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the deployment has ended")
 	c.Flags().BoolVar(&attach, "attach", false, "follow the newest deployment of the app instead of starting one")
+	c.Flags().BoolVar(&f.rehearse, "rehearse", false, rehearseUsage)
 	return c
 }
 

@@ -19,6 +19,8 @@ type progress struct {
 	term    *os.File // nil if not a terminal
 	drawn   int      // lines to overwrite
 	printed map[string]string
+	// rehearsed is set when the result of the rehearsal has been printed.
+	rehearsed bool
 }
 
 func (s CLI) newProgress() *progress {
@@ -31,6 +33,11 @@ func (s CLI) newProgress() *progress {
 
 // show prints an update.
 func (b *progress) show(u api.DeploymentUpdate) {
+	if r := u.Deployment.Rehearsal; r != nil && r.Status != api.RehearsalRunning && !b.rehearsed {
+		b.rehearsed = true
+		b.redraw(nil, 0, 0) // so that the result stays above the lines that change
+		fmt.Fprintln(b.w, rehearsalText(r))
+	}
 	lines := progressLines(u)
 	if b.term != nil {
 		size := shell.TerminalSize(b.term)
@@ -43,6 +50,15 @@ func (b *progress) show(u api.DeploymentUpdate) {
 			fmt.Fprintln(b.w, l.text)
 		}
 	}
+}
+
+// rehearsalText formats the result of a rehearsal.
+func rehearsalText(r *api.Rehearsal) string {
+	lines := r.Lines()
+	for i := range lines {
+		lines[i] = shell.OneLine(lines[i])
+	}
+	return strings.Join(lines, "\n  ")
 }
 
 // redraw overwrites the lines that it printed before. It never prints more lines than the terminal has, because lines
@@ -83,6 +99,9 @@ func progressLines(u api.DeploymentUpdate) []progressLine {
 				progressLine{key: "service " + string(service.Name),
 					text: shell.OneLine(fmt.Sprintf("%s waits: %s", service.Name, service.Waiting))})
 		}
+	}
+	if r := u.Deployment.Rehearsal; r != nil && r.Doing != "" {
+		lines = append(lines, progressLine{key: "rehearsal", text: shell.OneLine("rehearsal: " + r.Doing)})
 	}
 	for _, c := range u.Canaries {
 		if c.Waits == "" { // it goes on in a moment

@@ -17,7 +17,15 @@ type PromoteFlags struct {
 	id           bool // print only the ID of the release
 	notesPrinted bool // the notes of the release were already printed
 	Continue     bool // do not promote, but let a canary go on
+	rehearse     bool
 }
+
+// rehearseUsage and rehearseHelp describe the flag --rehearse.
+const (
+	rehearseUsage = "run before-promote on a copy of the databases first"
+	rehearseHelp  = "With --rehearse, the hook before-promote runs on a copy of the databases first. If it fails there,\n" +
+		"nothing is deployed. You see its time, its longest lock, and whether the old release is still healthy."
+)
 
 func (s CLI) promoteCommand() *cobra.Command {
 	c := s.newPromoteCommand()
@@ -39,6 +47,9 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if p.Continue && p.rehearse {
+				return shell.Usage("--continue starts no deployment, so there is none to rehearse")
+			}
 			if p.Continue {
 				return s.continueCanary(ctx, rack, app, args, p)
 			}
@@ -47,6 +58,7 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 	})
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
 	c.Flags().BoolVar(&p.Continue, "continue", false, "let the canary in progress go on to its next share")
+	c.Flags().BoolVar(&p.rehearse, "rehearse", false, rehearseUsage)
 	return c
 }
 
@@ -56,10 +68,14 @@ func (s CLI) promote(ctx context.Context, rack *client.Client, app api.AppName, 
 	if what == "" {
 		what = "newest release"
 	}
+	promote := rack.Promote
+	if p.rehearse {
+		promote = rack.PromoteRehearsed
+	}
 	var d api.Deployment
 	err := s.Step("Promoting "+what, func() (string, error) {
 		var err error
-		d, err = rack.Promote(ctx, app, release)
+		d, err = promote(ctx, app, release)
 		return string(d.ID), err
 	})
 	if err != nil {

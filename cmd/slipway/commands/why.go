@@ -96,5 +96,8 @@ func receipt(r *api.Receipt) string {
 				canaryFigures(c.New), canaryFigures(c.Old))
 		}
 	}
+	if r.Rehearsal != nil {
+		b.WriteString("\n" + rehearsalText(r.Rehearsal))
+	}
 	return b.String()
 }

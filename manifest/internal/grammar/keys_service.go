@@ -204,6 +204,7 @@ func lifeKeys() Keys {
 		"hooks": tableOf(Keys{
 			string(api.HookBefore): commandLine(),
 			string(api.HookAfter):  commandLine(),
+			"rehearse":             flag(),
 		}).slipwayOnly(),
 		"lifecycle": tableOf(Keys{
 			"preStop":   text().encrypted(),

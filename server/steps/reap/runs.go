@@ -24,7 +24,7 @@ type runsKey struct {
 // isOneOff reports whether a user has started the process. The results of hooks and of the tests of backups are in the
 // records of the deployment and the backup.
 func isOneOff(p *api.Process) bool {
-	return p.Kind == api.KindRun && (p.Run == nil || p.Run.Hook == "" && p.Run.Backup == "")
+	return p.Kind == api.KindRun && (p.Run == nil || p.Run.Hook == "" && p.Run.Backup == "" && p.Run.Rehearsal == nil)
 }
 
 func succeeded(p *api.Process) bool {

@@ -8,7 +8,7 @@ import (
 
 // receipt collects the proof of a deployment from the records of its processes.
 func (p *pass) receipt(d *api.Deployment) *api.Receipt {
-	r := &api.Receipt{Verified: d.Status == api.DeploySucceeded, Took: p.in.Now.Sub(d.Created)}
+	r := &api.Receipt{Verified: d.Status == api.DeploySucceeded, Took: p.in.Now.Sub(d.Created), Rehearsal: d.Rehearsal}
 	routers := p.routers()
 	names := p.services(d.Release)
 	if old, ok := p.v.Release(d.Previous); ok {

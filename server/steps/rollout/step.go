@@ -14,6 +14,9 @@ import (
 // progressDeadline is how long a deployment may go without a new copy becoming ready.
 const progressDeadline = 10 * time.Minute
 
+// causeCancelled is the cause of a deployment that rolls back on request.
+const causeCancelled = "cancelled by a user"
+
 // Step moves all open deployments at their pace, and keeps all other services at their scale.
 func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	leaving := draining(v)
@@ -104,7 +107,7 @@ func (p *pass) step() {
 
 // forward moves the app towards the deployment's release, or starts to roll back.
 func (p *pass) forward(d api.Deployment) {
-	if !d.Cancel && p.awaken(d.Release) {
+	if p.awaitRehearsal(d) || !d.Cancel && p.awaken(d.Release) {
 		return
 	}
 	failure := cmp.Or(p.watchCanaries(&d), p.failure(&d))
@@ -114,7 +117,7 @@ func (p *pass) forward(d api.Deployment) {
 	}
 	switch {
 	case d.Cancel:
-		p.startRollback(d, "cancelled by a user", nil)
+		p.startRollback(d, causeCancelled, nil)
 	case failure != nil:
 		p.startRollback(d, failure.Reason, failure)
 	case p.move(d.Release) && p.settled(d.Release) && p.heldRelease == "":
@@ -194,19 +197,24 @@ func (p *pass) update(d api.Deployment) {
 func (p *pass) move(release api.ReleaseID) (there bool) {
 	there = true
 	for _, name := range p.services(release) {
-		key := api.ServiceKey{App: p.app.Name, Service: name}
-		svc, ok := p.v.Service(key)
-		if !ok {
-			svc = &api.Service{Key: key}
-		}
-		want, done := p.next(svc, release)
-		if !slices.Equal(want, svc.Want) {
-			p.cmds = append(p.cmds, state.SetWant{Key: key, Want: want})
-			done = false
-		}
-		there = there && done
+		there = p.moveService(name, release) && there
 	}
 	return there
+}
+
+// moveService is move for one service.
+func (p *pass) moveService(name api.ServiceName, release api.ReleaseID) (there bool) {
+	key := api.ServiceKey{App: p.app.Name, Service: name}
+	svc, ok := p.v.Service(key)
+	if !ok {
+		svc = &api.Service{Key: key}
+	}
+	want, done := p.next(svc, release)
+	if !slices.Equal(want, svc.Want) {
+		p.cmds = append(p.cmds, state.SetWant{Key: key, Want: want})
+		return false
+	}
+	return done
 }
 
 // services lists the services of a release, and those of which copies are still wanted.

@@ -1,0 +1,80 @@
+package dispatch
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/manifest"
+)
+
+// rehearse keeps a process of a rehearsal from the real data. The host names of the app's databases become the
+// addresses of their copies. Their passwords become that of the copies, so a process that has a name in its image is
+// refused there. What outlives the process is mounted read-only.
+func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]string) error {
+	password := a.Env[api.RehearsalPassword]
+	if password == "" {
+		return api.Errorf(api.CodeInternal, "process %s of a rehearsal has no password for the copies", p.ID)
+	}
+	delete(a.Env, api.RehearsalPassword)
+	redirect := func(text string) string {
+		for _, real := range passwords {
+			if real != "" {
+				text = strings.ReplaceAll(text, real, password)
+			}
+		}
+		return api.ReplaceResourceHosts(text, p.App, func(k api.ServiceKey) string {
+			if k.App != p.App {
+				return ""
+			}
+			return p.Run.Rehearsal.Hosts[k.Service]
+		})
+	}
+	a.Env, a.Configs, a.Secrets = mapValues(a.Env, redirect), mapValues(a.Configs, redirect), mapValues(a.Secrets, redirect)
+	redirectAll := func(words []string) []string {
+		words = slices.Clone(words)
+		for i := range words {
+			words[i] = redirect(words[i])
+		}
+		return words
+	}
+	a.Command, a.Moments = redirectAll(a.Command), mapValues(a.Moments, redirectAll)
+	a.Env["SLIPWAY_REHEARSAL"] = "true"
+	a.Command = append(a.Command, manifest.ToolsOf(a.Spec.Resource).LocksFlags...)
+	readOnly(&a.Spec)
+	if p.Rehearses() != api.RehearsesHook {
+		a.Spec.Grace = verifyGrace
+	}
+	return nil
+}
+
+// mapValues returns a copy of a map in which change has replaced each value.
+func mapValues[K comparable, V any](m map[K]V, change func(V) V) map[K]V {
+	m = maps.Clone(m)
+	for k, v := range m {
+		m[k] = change(v)
+	}
+	return m
+}
+
+// readOnly makes the volumes of a service read-only, and its directories on NFS servers. It does not change what the
+// spec shares with the state.
+func readOnly(spec *api.ServiceSpec) {
+	spec.Volumes = slices.Clone(spec.Volumes)
+	for i, v := range spec.Volumes {
+		spec.Volumes[i].ReadOnly = v.ReadOnly || v.Kept()
+	}
+	shares := func(mounts []api.Mount) []api.Mount {
+		mounts = slices.Clone(mounts)
+		for i, m := range mounts {
+			mounts[i].ReadOnly = m.ReadOnly || m.Share != ""
+		}
+		return mounts
+	}
+	spec.Mounts = shares(spec.Mounts)
+	if spec.InitContainer != nil {
+		own := *spec.InitContainer
+		own.Mounts, spec.InitContainer = shares(own.Mounts), &own
+	}
+}
