@@ -58,7 +58,10 @@ func (r *rehearsal) start(
 	if errors.Is(err, errLate) {
 		return now, notStartedError{cmp.Or(now.Waiting, now.Observed.Message, "nobody knows why")}
 	}
-	return now, cmp.Or(err, r.say(ctx, doing))
+	if err != nil {
+		return now, err
+	}
+	return now, r.say(ctx, doing)
 }
 
 // errLate is the error of await at its limit.

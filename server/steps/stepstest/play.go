@@ -24,6 +24,7 @@ const app api.AppName = "shop"
 //	        [same=(<service>,…)]    what these run is the same in all releases that say so
 //	        [links=(<resource>,…)]  what the service "web" uses; resource-db is what runs for db
 //	        [hooks]                 "web" runs a command before and one after each deployment; they take 2 s
+//	        [rehearse]              with hooks: a deployment waits for its rehearsal
 //	        [timer=<word>]          a timer, as @hourly, of the service "web"; a run takes as long as task= says
 //	        [canary=(5,50,10s)]     the clients of "web" move share by share
 //	        [volume] [overlap]      the services have a volume; a new copy may start beside the old one all the same
@@ -32,6 +33,7 @@ const app api.AppName = "shop"
 //	        [idle]                  the services may have no copy
 //	sleep <service> · wake <service>   the last copy of a service stops, or a request waits for one
 //	traffic <old>/<errors> <new>/<errors>   what routers count of both releases each second, from now on
+//	rehearsal passed|failed         the rehearsal in progress ends
 //	continue                        a user lets the next share begin
 //	promote <name> · cancel · scale <service>=<n> · restart <service> · stop <service> <slot>
 //	down <node> · up <node> · reboot <node> · drain <node> · undrain <node> · elect · delete
@@ -63,6 +65,8 @@ func (r *Rack) Play(t *testing.T, d *datadriven.TestData) string {
 			state.CreateDeployment{Deployment: api.Deployment{ID: id, App: app, Release: r.releases[word], Author: "ann"}})
 	case "continue":
 		r.apply("ann", state.ContinueCanary{App: app})
+	case "rehearsal":
+		r.endRehearsal(api.RehearsalStatus(word))
 	case "traffic":
 		r.traffic(t, d.CmdArgs)
 	case "cancel":
@@ -101,6 +105,17 @@ func (r *Rack) Play(t *testing.T, d *datadriven.TestData) string {
 		return "nothing happens"
 	}
 	return r.transcript.String()
+}
+
+func (r *Rack) endRehearsal(status api.RehearsalStatus) {
+	end := state.PutRehearsal{Rehearsal: api.Rehearsal{Status: status}}
+	if status == api.RehearsalFailed {
+		end.Rehearsal.Failure = &api.Failure{Reason: "the hook has failed on the copy"}
+	}
+	for d := range r.State.View().DeploymentsOpen() {
+		end.Deployment = d.ID
+	}
+	r.apply("rack", end)
 }
 
 func (r *Rack) playNode(t *testing.T, cmd string, id api.NodeID) {
@@ -156,6 +171,8 @@ func (r *Rack) release(t *testing.T, name string, args []datadriven.CmdArg) {
 			base.Resources = a.Vals
 		case "hooks":
 			base.Hooks = []api.Hook{api.HookBefore, api.HookAfter}
+		case "rehearse":
+			base.Rehearse = true
 		case "timer":
 			timers = append(timers, timer(t, a.Vals))
 		case "canary":
@@ -190,7 +207,7 @@ func complete(spec, base *api.ServiceSpec, memory int) {
 	}
 	if strings.HasPrefix(string(spec.Name), "web") {
 		spec.Port, spec.Resources = api.Port{Number: 80, Scheme: api.SchemeHTTP}, base.Resources
-		spec.Hooks, spec.Canary = base.Hooks, base.Canary
+		spec.Hooks, spec.Rehearse, spec.Canary = base.Hooks, base.Rehearse, base.Canary
 	}
 	spec.Volumes, spec.Overlap, spec.Watch = base.Volumes, base.Overlap, max(0, base.Watch)
 	if base.Watch < 0 && spec.Port.Number == 0 {
