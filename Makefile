@@ -10,7 +10,7 @@ LDFLAGS  = -s -w -X main.version=$(VERSION)
 export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
-.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries vm engine arm64 mutants generate reference fmt deb release audit
+.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries data vm engine arm64 mutants generate reference fmt deb release audit
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/install.md)
@@ -188,6 +188,10 @@ recoveries: node
 		-run 'TestTheLeaderLosesPower|TestADatabaseComesBack|TestRecoveries|TestBackToTheLastRelease|TestAdvice' \
 		./e2e/cluster -args -leader-losses 10 -recoveries
 	$(GO) test -count=1 -timeout 60m -v -run TestServicesWithVolumes/database ./e2e/rack -args -restarts 20
+
+## data: the long tests of what keeps data safe, on real databases
+data: node
+	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals' ./e2e/rack -args -rehearsals
 
 ## mutants: realistic bugs, each of which the simulator or a property has to find
 mutants:

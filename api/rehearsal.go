@@ -15,7 +15,7 @@ type RehearsalStatus string
 const (
 	RehearsalRunning RehearsalStatus = "running"
 	RehearsalPassed  RehearsalStatus = "passed"  // each hook has exited with 0 on the copies
-	RehearsalFailed  RehearsalStatus = "failed"  // Failure says why
+	RehearsalFailed  RehearsalStatus = "failed"  // Deployment.Failure says why
 	RehearsalStopped RehearsalStatus = "stopped" // its deployment was cancelled or superseded
 )
 
@@ -30,8 +30,7 @@ type Rehearsal struct {
 	Took   time.Duration   `json:"took,omitzero" since:"12"`
 	Copies []RehearsalCopy `json:"copies,omitempty" since:"12"`
 	// Old has the services of the active release that use what the hooks use.
-	Old     []OldService `json:"old,omitempty" since:"12"`
-	Failure *Failure     `json:"failure,omitempty" since:"12"`
+	Old []OldService `json:"old,omitempty" since:"12"`
 }
 
 // RehearsalCopy is the copy of a database in a rehearsal.

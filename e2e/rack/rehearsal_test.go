@@ -177,7 +177,11 @@ func (m *migrator) isInterrupted() {
 	m.Must("promote", "--rehearse", "--wait=false", "-a", m.app)
 	hookRuns := func(attempt int) {
 		m.Await("hook of the rehearsal", time.Minute, func() (string, bool) {
-			r := m.deployment().Rehearsal
+			d := m.deployment()
+			if d.Status != api.DeployRunning {
+				m.T.Fatal(d.Cause)
+			}
+			r := d.Rehearsal
 			return fmt.Sprintf("%+v", r), r.Attempt == attempt && strings.HasPrefix(r.Doing, "runs before-promote")
 		})
 	}

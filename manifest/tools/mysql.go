@@ -42,7 +42,7 @@ done`
 `,
 	}
 	if prefix == "MYSQL" { // MariaDB has a plugin for it
-		t.LocksFlags, t.LocksMemory = []string{"--performance-schema=ON"}, 256
+		t.LocksFlag, t.LocksMemory = "--performance-schema=ON", 256
 	}
 	return t
 }

@@ -41,9 +41,9 @@ type Tools struct {
 	Connections string
 	// Locks writes which tables are locked, about twenty times a second, until it is ended. Each line is an array in
 	// JSON: the seconds since 1970, and for a lock also its holder, table and mode. A line without a lock ends each look.
-	// The server needs LocksFlags for it, and LocksMemory more MiB.
+	// The server needs LocksFlag for it, and LocksMemory more MiB.
 	Locks       string
-	LocksFlags  []string
+	LocksFlag   string
 	LocksMemory int64
 	// Ready waits until a server that has just started accepts connections.
 	Ready string

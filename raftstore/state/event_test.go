@@ -24,6 +24,7 @@ var byMachines = []Command{
 	SetNodeStatus{}, StartBuild{}, Autoscale{}, Reap{}, PurgeApp{}, PutServer{}, PutHolding{}, RunTimer{}, PurgeService{},
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},
 	GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{}, // see volume_test.go
+	PutRehearsal{},
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
 }
 

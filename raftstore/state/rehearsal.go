@@ -11,6 +11,7 @@ import (
 type PutRehearsal struct {
 	Deployment api.DeploymentID
 	Rehearsal  api.Rehearsal
+	Failure    *api.Failure `json:",omitempty"` // of one that has failed
 }
 
 // Type is the name of the command in the log.
@@ -43,14 +44,14 @@ func (c *change) putRehearsal(cmd PutRehearsal) *api.Error {
 		return rehearsalEnded(cmd.Deployment)
 	}
 	d := *old
-	d.Rehearsal, d.Progress = &cmd.Rehearsal, c.at
+	d.Rehearsal, d.Failure, d.Progress = &cmd.Rehearsal, cmd.Failure, c.at
 	ended := d.Rehearsal.Status != api.RehearsalRunning
 	if ended || d.Rehearsal.Attempt > old.Rehearsal.Attempt {
 		c.retireRehearsal(&d)
 	}
 	c.saveDeployment(d)
 	if ended {
-		c.event("rehearsal."+string(d.Rehearsal.Status), d.App, string(d.ID), rehearsalResult(d.Rehearsal))
+		c.event("rehearsal."+string(d.Rehearsal.Status), d.App, string(d.ID), rehearsalResult(&d))
 	}
 	return nil
 }
@@ -59,11 +60,11 @@ func rehearsalEnded(id api.DeploymentID) *api.Error {
 	return api.Errorf(api.CodeConflict, "the rehearsal of deployment %s has ended", id)
 }
 
-func rehearsalResult(r *api.Rehearsal) string {
-	if r.Failure != nil {
-		return r.Failure.Reason
+func rehearsalResult(d *api.Deployment) string {
+	if d.Failure != nil {
+		return d.Failure.Reason
 	}
-	return "the old release on the new schema: " + string(r.OldHealth())
+	return "the old release on the new schema: " + string(d.Rehearsal.OldHealth())
 }
 
 // stopRehearsal ends the rehearsal of a deployment that does not run any more.

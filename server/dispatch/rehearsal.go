@@ -28,10 +28,16 @@ func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]
 			if k.App != p.App {
 				return ""
 			}
+			for service, host := range p.Run.Rehearsal.Hosts {
+				if service+"-read" == k.Service && p.Run.Rehearsal.Hosts[k.Service] == "" { // a copy has no standbys
+					return host
+				}
+			}
 			return p.Run.Rehearsal.Hosts[k.Service]
 		})
 	}
-	a.Env, a.Configs, a.Secrets = mapValues(a.Env, redirect), mapValues(a.Configs, redirect), mapValues(a.Secrets, redirect)
+	a.Env = mapValues(a.Env, redirect)
+	a.Configs, a.Secrets = mapValues(a.Configs, redirect), mapValues(a.Secrets, redirect)
 	redirectAll := func(words []string) []string {
 		words = slices.Clone(words)
 		for i := range words {
@@ -41,7 +47,9 @@ func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]
 	}
 	a.Command, a.Moments = redirectAll(a.Command), mapValues(a.Moments, redirectAll)
 	a.Env["SLIPWAY_REHEARSAL"] = "true"
-	a.Command = append(a.Command, manifest.ToolsOf(a.Spec.Resource).LocksFlags...)
+	if flag := manifest.ToolsOf(a.Spec.Resource).LocksFlag; flag != "" {
+		a.Command = append(a.Command, flag)
+	}
 	readOnly(&a.Spec)
 	if p.Rehearses() != api.RehearsesHook {
 		a.Spec.Grace = verifyGrace

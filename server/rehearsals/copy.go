@@ -39,7 +39,8 @@ func (r *rehearsal) copy(ctx context.Context, m member) error {
 		return err
 	}
 	needed := slices.DeleteFunc([]*api.Process{p, source}, func(p *api.Process) bool { return p == nil })
-	if err := r.whileLive(ctx, needed, func(ctx context.Context) error { return r.fill(ctx, m.spec, source, p) }); err != nil {
+	err = r.whileLive(ctx, needed, func(ctx context.Context) error { return r.fill(ctx, m.spec, source, p) })
+	if err != nil {
 		return err
 	}
 	r.copies = append(r.copies, p)

@@ -141,9 +141,11 @@ func (r *opened) uses(v *state.View, spec *api.ServiceSpec, command []string) (o
 	texts := r.texts(spec, command)
 	for _, where := range slices.Sorted(maps.Keys(texts)) {
 		text := api.ReplaceResourceHosts(texts[where], r.App, func(k api.ServiceKey) string {
-			if s, runs := v.Spec(r.ID, k.Service); runs && s.Resource != "" && k.App == r.App {
-				own = append(own, k.Service)
-				return copyHost
+			for i := range r.Services {
+				if s := &r.Services[i]; s.Resource != "" && k.App == r.App && (s.Name == k.Service || s.Name+"-read" == k.Service) {
+					own = append(own, s.Name)
+					return copyHost
+				}
 			}
 			if _, shared := v.Service(k); shared && k.App != r.App {
 				foreign = fmt.Sprintf("%s leads to %s of app %s, and the rack copies only the databases of this app", where,

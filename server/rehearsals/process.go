@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/remote"
 )
 
 // startMax is how long a process may wait for a node and its image, as the hook of a deployment may.
@@ -140,4 +142,25 @@ func askOf(v *state.View, app api.AppName, spec *api.ServiceSpec) api.Amount {
 		return s.Scaled(spec.Scale).Ask
 	}
 	return spec.Scale.Ask
+}
+
+// attachMax is how long the agents may take to find a new leader.
+const attachMax = time.Minute
+
+// patient waits for an agent that has no session yet.
+type patient struct{ remote.Agents }
+
+// OpenStream implements remote.Agents.
+func (a patient) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (remote.Stream, error) {
+	for waited := time.Duration(0); ; waited += putAgain {
+		stream, err := a.Agents.OpenStream(ctx, node, open)
+		if api.CodeOf(err) != api.CodeUnavailable || waited >= attachMax {
+			return stream, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(putAgain):
+		}
+	}
 }

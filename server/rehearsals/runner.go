@@ -53,6 +53,7 @@ const (
 
 // Run carries out the rehearsals that the state asks for, until ctx ends.
 func Run(ctx context.Context, cfg Config) error {
+	cfg.Agents = patient{cfg.Agents}
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	begun := map[api.DeploymentID]context.CancelFunc{}
@@ -88,6 +89,7 @@ type rehearsal struct {
 	Config
 	deployment *api.Deployment
 	result     api.Rehearsal
+	failure    *api.Failure
 	// password is that of all copies, which are in the order of result.Copies.
 	password string
 	copies   []*api.Process
@@ -113,7 +115,7 @@ func (r *rehearsal) run(ctx context.Context) {
 			f.Failure = &api.Failure{Reason: "the rehearsal could not be done: " + err.Error()}
 		}
 		f.Reason += "; the real data are unchanged"
-		r.result.Status, r.result.Failure = api.RehearsalFailed, f.Failure
+		r.result.Status, r.failure = api.RehearsalFailed, f.Failure
 	}
 	if ctx.Err() == nil && r.put(ctx) == nil { // otherwise it was stopped, or the next leader begins anew
 		r.Log.Info("rehearsal ended", "app", r.deployment.App, "deployment", r.deployment.ID, "status", r.result.Status)
@@ -223,7 +225,7 @@ func (r *rehearsal) say(ctx context.Context, doing string) error {
 func (r *rehearsal) put(ctx context.Context) error {
 	result := r.result
 	result.Copies, result.Old = slices.Clone(result.Copies), slices.Clone(result.Old) // the state may keep them
-	return r.propose(ctx, state.PutRehearsal{Deployment: r.deployment.ID, Rehearsal: result})
+	return r.propose(ctx, state.PutRehearsal{Deployment: r.deployment.ID, Rehearsal: result, Failure: r.failure})
 }
 
 // propose tries until the state has accepted or refused a command.

@@ -121,7 +121,7 @@ func (s *stage) lead(d time.Duration) string {
 	}
 	now, _ := s.View().Deployment("D2")
 	lines := append(now.Rehearsal.Lines(), now.Rehearsal.Doing)
-	if f := now.Rehearsal.Failure; f != nil {
+	if f := now.Failure; f != nil {
 		lines = append(lines, f.Reason)
 	}
 	return strings.Join(lines, "\n")

@@ -14,8 +14,8 @@ func (p *pass) awaitRehearsal(d api.Deployment) bool {
 		return false
 	case d.Cancel:
 		p.startRollback(d, causeCancelled, nil)
-	case r.Failure != nil:
-		p.startRollback(d, r.Failure.Reason, r.Failure)
+	case d.Failure != nil:
+		p.startRollback(d, d.Failure.Reason, d.Failure)
 	default:
 		p.stay(&d)
 	}

@@ -110,7 +110,7 @@ func (r *Rack) Play(t *testing.T, d *datadriven.TestData) string {
 func (r *Rack) endRehearsal(status api.RehearsalStatus) {
 	end := state.PutRehearsal{Rehearsal: api.Rehearsal{Status: status}}
 	if status == api.RehearsalFailed {
-		end.Rehearsal.Failure = &api.Failure{Reason: "the hook has failed on the copy"}
+		end.Failure = &api.Failure{Reason: "the hook has failed on the copy"}
 	}
 	for d := range r.State.View().DeploymentsOpen() {
 		end.Deployment = d.ID
