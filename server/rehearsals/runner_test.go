@@ -9,11 +9,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
 	"slipway/scheduler"
 	"slipway/server/remote"
@@ -161,7 +161,7 @@ func TestWhatARehearsalSays(t *testing.T) {
 		"a hook, lost": {running, lost, running, []string{"Rehearsal: failed", "its node is down"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtual.Test(t, func(t *testing.T) {
 				s := newStage(t, 8*api.GiB)
 				s.plays = func(role api.RehearsalRole, migrated bool) api.ProcessStatus {
 					switch {
@@ -181,7 +181,7 @@ func TestWhatARehearsalSays(t *testing.T) {
 }
 
 func TestACopyThatEndsFailsTheRehearsal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		s := newStage(t, 8*api.GiB)
 		s.plays = func(role api.RehearsalRole, migrated bool) api.ProcessStatus {
 			if role == api.RehearsesData && migrated {
@@ -194,7 +194,7 @@ func TestACopyThatEndsFailsTheRehearsal(t *testing.T) {
 }
 
 func TestARehearsalWithoutRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		s := newStage(t, 100*api.MiB)
 		s.expect(s.lead(time.Minute), 1, "copies db: waits for room: ", "memory")
 		s.expect(s.lead(time.Hour), 0, "no copy of db: it did not start within 10m0s", "memory")
@@ -202,7 +202,7 @@ func TestARehearsalWithoutRoom(t *testing.T) {
 }
 
 func TestEachLeaderBeginsAnew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		s := newStage(t, 8*api.GiB)
 		for range attemptsMax {
 			s.expect(s.lead(time.Minute), 2, "runs before-promote of web")
@@ -212,7 +212,7 @@ func TestEachLeaderBeginsAnew(t *testing.T) {
 }
 
 func TestANewerDeploymentStopsTheRehearsal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		s := newStage(t, 8*api.GiB)
 		s.expect(s.lead(time.Minute), 2)
 		// It has the build that is active, so the manifest asks for no rehearsal.

@@ -6,8 +6,8 @@ import (
 	"slipway/api"
 )
 
-// awaitRehearsal reports whether a deployment must not go on, because its rehearsal has not passed. The app stays on the
-// previous release meanwhile, also its databases. The loop that rehearses has its own time limits.
+// awaitRehearsal reports whether a deployment must not go on, because its rehearsal has not passed. The app stays on
+// the previous release meanwhile, also its databases. The loop that rehearses has its own time limits.
 func (p *pass) awaitRehearsal(d api.Deployment) bool {
 	switch r := d.Rehearsal; {
 	case r == nil || r.Status == api.RehearsalPassed:
