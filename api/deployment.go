@@ -48,6 +48,8 @@ type Deployment struct {
 	// Hooked reports whether the hooks that run before the new processes have succeeded, or are skipped, as when a
 	// user returns to an old release.
 	Hooked bool `json:"hooked,omitzero" since:"3"`
+	// Marking is since when the first of these hooks has waited for restore points; zero if it has not.
+	Marking time.Time `json:"marking,omitzero" since:"12"`
 	// Canaries are the services whose clients move share by share.
 	Canaries *CanarySteps `json:"canaries,omitempty" since:"6"`
 	// Rehearsal runs the hooks on copies of the databases first; nil for none.

@@ -28,6 +28,8 @@ type ResourceInfo struct {
 	Client ServiceName `json:"client,omitempty"`
 	// Backup is the newest backup that has ended; nil for none.
 	Backup *Backup `json:"backup,omitempty"`
+	// Archive is set if it was requested, and the resource has one.
+	Archive *Archive `json:"archive,omitempty"`
 	// Waiting says why it does not run.
 	Waiting string `json:"waiting,omitempty"`
 	// Apps lists the apps that use the resource, if it is a shared one.

@@ -92,6 +92,10 @@ type ServiceSpec struct {
 	// Backups is how many backups of a resource are kept; 0 means BackupsDefault, and a negative number turns backups
 	// off.
 	Backups int `json:"backups,omitempty" since:"4"`
+	// BackupSchedule is when backups begin, as a schedule of cron in UTC; "" is once a night.
+	BackupSchedule string `json:"backup_schedule,omitzero" since:"12"`
+	// History is how many days a Postgres database can go back; 0 means HistoryDefault, and a negative number none.
+	History int `json:"history,omitzero" since:"12"`
 	// Platforms are the platforms of the release's image, in the format of Image.Platforms.
 	Platforms string `json:"platforms,omitempty" since:"4"`
 	// Files are configs of the manifest, and secrets, that each process gets as files.

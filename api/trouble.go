@@ -13,7 +13,8 @@ const (
 	TroubleServer      TroubleKind = "server"
 	TroubleDisk        TroubleKind = "disk"
 	TroubleVolume      TroubleKind = "volume"
-	TroubleBackup      TroubleKind = "backup" // its object is the resource
+	TroubleBackup      TroubleKind = "backup"  // its object is the resource
+	TroubleArchive     TroubleKind = "archive" // its object is the resource
 	TroubleCertificate TroubleKind = "certificate"
 	TroubleBuild       TroubleKind = "build"      // its object is the app
 	TroubleDeployment  TroubleKind = "deployment" // its object is the app

@@ -27,6 +27,8 @@ type VolumeRecord struct {
 	Older   []Generation `json:"older,omitempty"`
 	// Restore is the last restore; nil for none.
 	Restore *Restore `json:"restore,omitempty"`
+	// Archive is what the vault has of a Postgres database; nil for nothing.
+	Archive *Archive `json:"archive,omitempty"`
 	// Generations is the highest number that a generation has had.
 	Generations int32 `json:"generations"`
 }
@@ -75,6 +77,8 @@ type Generation struct {
 	Since time.Time `json:"since,omitzero"`
 	// Backup is the backup that it was filled from; "" if it began empty.
 	Backup BackupID `json:"backup,omitempty"`
+	// Moment is the time to which the WAL after that backup was replayed; zero if it was not a base backup.
+	Moment time.Time `json:"moment,omitzero"`
 	// Used lists the volumes that have had data, as Volume.Directory names them: a process has started on them, and for a
 	// database it has also accepted connections. No process starts while one of them is missing.
 	Used []string `json:"used,omitempty"`
@@ -84,6 +88,17 @@ type Generation struct {
 	// into it failed.
 	Until      time.Time `json:"until,omitzero"`
 	Unfinished bool      `json:"unfinished,omitempty"`
+}
+
+// Source returns the words for what a generation was filled from; "" if it began empty.
+func (g *Generation) Source() string {
+	switch {
+	case !g.Moment.IsZero():
+		return "the state of " + FormatMoment(g.Moment.Truncate(time.Second))
+	case g.Backup != "":
+		return "backup " + string(g.Backup)
+	}
+	return ""
 }
 
 // KeptGeneration is how long a generation is kept after it was replaced.
@@ -109,6 +124,16 @@ type Restore struct {
 	Message string     `json:"message,omitempty"`
 	Author  string     `json:"author,omitempty"`
 	Ended   time.Time  `json:"ended,omitzero"`
+	// Point is set if the data come from an archive. Backup is then its base backup.
+	Point *Point `json:"point,omitempty"`
+}
+
+// Source returns the words for what is restored.
+func (r *Restore) Source() string {
+	if r.Point != nil {
+		return r.Into.Source()
+	}
+	return "backup " + string(r.Backup)
 }
 
 // startMax is how long a service may take to become ready on another generation before that counts as a failure.
@@ -119,7 +144,7 @@ const startMax = 10 * time.Minute
 func (r *VolumeRecord) AwaitRestore(generation int32, ready bool, now time.Time) (more bool, err error) {
 	switch last := r.Restore; {
 	case last != nil && last.Into.Number == generation && last.Status == RestoreFailed:
-		return false, Errorf(CodeConflict, "backup %s was not restored: %s; the data of %s have not changed", last.Backup,
+		return false, Errorf(CodeConflict, "%s was not restored: %s; the data of %s have not changed", last.Source(),
 			last.Message, r.Name())
 	case r.Restoring() && last.Into.Number == generation:
 		return true, nil

@@ -2,7 +2,10 @@ package manifest
 
 import (
 	"strconv"
+	"strings"
+	"time"
 
+	"slipway/manifest/cron"
 	"slipway/manifest/internal/tree"
 )
 
@@ -24,4 +27,52 @@ func (l *loader) backups(r *Resource) int {
 		return -1
 	}
 	return n
+}
+
+// historyMost is the most days that a database can go back.
+const historyMost = 365
+
+// history returns how many days a database can go back: 0 if the manifest does not say, negative for none.
+func (l *loader) history(r *Resource) int {
+	text, at, called := r.Options["history"], r.node.Get("options", "history"), tree.Short(string(r.Name))
+	if text == "" {
+		return 0
+	}
+	n, err := strconv.Atoi(text)
+	switch {
+	case !hasHistory(r.Type):
+		l.Problem(at, "resource %s: only postgres and postgis can be restored to a point in time", called).
+			Hint("remove the option history")
+	case err != nil || n < 0 || n > historyMost:
+		l.Problem(at, "resource %s: history must be how many days it can go back, from 0 to %d", called, historyMost)
+	case n == 0:
+		return -1
+	case l.backups(r) < 0:
+		l.Problem(at, "resource %s: backups: 0 turns its history off too", called).Hint("remove one of the two options")
+	}
+	return n
+}
+
+func hasHistory(kind string) bool { return kind == "postgres" || kind == "postgis" }
+
+// backupSchedule returns when the backups of a resource begin; "" if the manifest does not say.
+func (l *loader) backupSchedule(r *Resource) string {
+	text, at, called := r.Options["schedule"], r.node.Get("options", "schedule"), tree.Short(string(r.Name))
+	if text == "" {
+		return ""
+	}
+	const example = `write five fields of cron, in UTC, such as "30 2 * * *"`
+	s, err := cron.Parse(text, "")
+	if err != nil || strings.Contains(text, "TZ=") {
+		l.Problem(at, "resource %s: the schedule of its backups cannot be read", called).Hint(example)
+		return ""
+	}
+	first := s.Next(time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC))
+	switch {
+	case first.IsZero():
+		l.Problem(at, "resource %s: the schedule of its backups names a day that never comes", called).Hint(example)
+	case s.Next(first).Sub(first) < time.Hour:
+		l.Problem(at, "resource %s: backups can be made at most once an hour", called).Hint(example)
+	}
+	return text
 }

@@ -40,7 +40,12 @@ func Types() (all []Type) {
 		if b.data != "" {
 			t.Options = append(t.Options,
 				Option{"backups", strconv.Itoa(api.BackupsDefault), "how many backups to keep; 0 for none"},
+				Option{"schedule", "", "when backups begin, as five fields of cron in UTC; by default once a night"},
 				Option{"storage", "", "disk space to reserve for the data, in GB"})
+		}
+		if hasHistory(name) {
+			t.Options = append(t.Options,
+				Option{"history", strconv.Itoa(api.HistoryDefault), "how many days it can go back, to any second; 0 for none"})
 		}
 		if b.setting != nil {
 			t.Options = append(t.Options, Option{"settings", "", "settings of the server, as NAME=VALUE with spaces between"})
@@ -100,7 +105,7 @@ func Alone(name api.ResourceName, kind string, options map[string]string) (strin
 		case !slices.Contains(known, option):
 			return "", api.Errorf(api.CodeInvalid, "a resource of type %s has no option %s; it has: %s", kind, tree.Short(option),
 				strings.Join(known, ", "))
-		case option == "settings" && plainSettings.MatchString(value):
+		case (option == "settings" || option == "schedule") && plainSettings.MatchString(value):
 			text += fmt.Sprintf("      %s: '%s'\n", option, strings.ReplaceAll(value, "'", "''"))
 		case value != "" && !plainValue.MatchString(value):
 			return "", api.Errorf(api.CodeInvalid, "option %s: %s has characters that are not allowed", option,

@@ -39,6 +39,7 @@ import (
 	"slipway/server/raftlink"
 	"slipway/server/registry"
 	"slipway/server/vault"
+	"slipway/server/wal"
 )
 
 // Config configures a Server.
@@ -122,6 +123,7 @@ type Server struct {
 	answers  canaryAnswers
 	control  *control.Server
 	backups  *backups.Runner
+	archives *wal.Runner
 	provider *pools.Runner
 	targets  *aws.Targets
 	registry *registry.Registry
@@ -218,8 +220,10 @@ func (s *Server) openServices() (err error) {
 		Servers:    func() *pb.Servers { return serverAddresses(s.store.View(), s.leaderID()) },
 		StickyKeys: func() [][]byte { return s.keyring.Derive("session cookies") },
 	})
+	s.archives = s.newArchives(secrets)
 	s.backups = backups.New(backups.Config{
-		Store: s.store, Agents: tunnels{s}, Objects: s.sources, Secrets: secrets, Spread: s.spreadSource, Rand: randomSeed,
+		Archives: s.archives,
+		Store:    s.store, Agents: tunnels{s}, Objects: s.sources, Secrets: secrets, Spread: s.spreadSource, Rand: randomSeed,
 		Vault: s.vault, Now: time.Now, Log: s.cfg.Log,
 		Bucket: func(at *state.BackupStore) (backups.Bucket, error) { return s.openBucket(at) },
 	})
@@ -233,6 +237,7 @@ func (s *Server) openServices() (err error) {
 		ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
 		Balancers: s.dispatch.Balancers, Canaries: s.canaries,
+		Archives:         s.archives,
 		History:          s.history.Read,
 		CheckDNSProvider: s.zones().Check,
 		CheckProvider:    s.provider.Check,

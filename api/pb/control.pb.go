@@ -640,6 +640,83 @@ func (x *ObjectRequest) GetRequestId() string {
 	return ""
 }
 
+// PointRequest names a moment of a resource, and the resource that is to have its data; "" is the same one.
+type PointRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Resource      string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
+	Moment        []byte                 `protobuf:"bytes,3,opt,name=moment,proto3" json:"moment,omitempty"` // api.When
+	Into          string                 `protobuf:"bytes,4,opt,name=into,proto3" json:"into,omitempty"`
+	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PointRequest) Reset() {
+	*x = PointRequest{}
+	mi := &file_control_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PointRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PointRequest) ProtoMessage() {}
+
+func (x *PointRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PointRequest.ProtoReflect.Descriptor instead.
+func (*PointRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PointRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *PointRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *PointRequest) GetMoment() []byte {
+	if x != nil {
+		return x.Moment
+	}
+	return nil
+}
+
+func (x *PointRequest) GetInto() string {
+	if x != nil {
+		return x.Into
+	}
+	return ""
+}
+
+func (x *PointRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 // RestoreBackupRequest names a backup, and the resource that is to have it; "" is the one that it is of.
 type RestoreBackupRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -653,7 +730,7 @@ type RestoreBackupRequest struct {
 
 func (x *RestoreBackupRequest) Reset() {
 	*x = RestoreBackupRequest{}
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +742,7 @@ func (x *RestoreBackupRequest) String() string {
 func (*RestoreBackupRequest) ProtoMessage() {}
 
 func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +755,7 @@ func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackupRequest.ProtoReflect.Descriptor instead.
 func (*RestoreBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{12}
+	return file_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RestoreBackupRequest) GetApp() string {
@@ -722,7 +799,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -734,7 +811,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -747,7 +824,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{13}
+	return file_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *VolumeRequest) GetApp() string {
@@ -786,7 +863,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -798,7 +875,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -811,7 +888,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{14}
+	return file_control_proto_rawDescGZIP(), []int{15}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -829,7 +906,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -841,7 +918,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -854,7 +931,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{15}
+	return file_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -908,7 +985,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -920,7 +997,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -933,7 +1010,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{16}
+	return file_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -951,7 +1028,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -963,7 +1040,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -976,7 +1053,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{17}
+	return file_control_proto_rawDescGZIP(), []int{18}
 }
 
 type PutAWSRequest struct {
@@ -990,7 +1067,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1002,7 +1079,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1015,7 +1092,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{18}
+	return file_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -1048,7 +1125,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1060,7 +1137,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1073,7 +1150,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{19}
+	return file_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -1094,7 +1171,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1106,7 +1183,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1119,7 +1196,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{20}
+	return file_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -1155,7 +1232,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1167,7 +1244,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1180,7 +1257,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{21}
+	return file_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -1222,7 +1299,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1234,7 +1311,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1247,7 +1324,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{22}
+	return file_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -1284,7 +1361,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1296,7 +1373,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1309,7 +1386,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{23}
+	return file_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -1351,7 +1428,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1440,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1453,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{24}
+	return file_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -1414,7 +1491,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1426,7 +1503,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1439,7 +1516,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{25}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -1487,7 +1564,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1499,7 +1576,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1512,7 +1589,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -1538,7 +1615,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1627,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1640,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -1583,7 +1660,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1595,7 +1672,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1608,7 +1685,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -1635,7 +1712,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1647,7 +1724,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1660,7 +1737,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -1693,7 +1770,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1782,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1795,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -1786,7 +1863,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1798,7 +1875,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1811,7 +1888,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -1832,7 +1909,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +1921,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +1934,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -1892,7 +1969,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +1981,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +1994,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -1953,7 +2030,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2042,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2055,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -2019,7 +2096,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2031,7 +2108,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2044,7 +2121,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -2082,7 +2159,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2094,7 +2171,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2107,7 +2184,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -2183,7 +2260,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2272,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2285,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -2285,7 +2362,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2297,7 +2374,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2310,7 +2387,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -2353,7 +2430,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2365,7 +2442,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2378,7 +2455,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -2484,7 +2561,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2573,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2586,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -2535,7 +2612,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2547,7 +2624,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2560,7 +2637,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -2578,7 +2655,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2590,7 +2667,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2603,7 +2680,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 type NodeRequest struct {
@@ -2616,7 +2693,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2705,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2718,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -2674,7 +2751,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +2763,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +2776,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -2759,7 +2836,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2771,7 +2848,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2784,7 +2861,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 type PlanUpgradeRequest struct {
@@ -2795,7 +2872,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2807,7 +2884,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2820,7 +2897,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 type FinishUpgradeRequest struct {
@@ -2832,7 +2909,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2844,7 +2921,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2857,7 +2934,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -2877,7 +2954,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2889,7 +2966,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2902,7 +2979,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -2927,7 +3004,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2939,7 +3016,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2952,7 +3029,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 type RotateAuthorityRequest struct {
@@ -2967,7 +3044,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2979,7 +3056,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2992,7 +3069,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -3018,7 +3095,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3107,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3120,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -3062,7 +3139,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3151,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3164,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -3105,7 +3182,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3194,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3207,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 type PushImageRequest struct {
@@ -3145,7 +3222,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3234,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3247,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -3195,7 +3272,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3207,7 +3284,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3220,7 +3297,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 type PutCertificateRequest struct {
@@ -3234,7 +3311,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3246,7 +3323,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3259,7 +3336,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -3293,7 +3370,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3382,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3395,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -3347,7 +3424,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3359,7 +3436,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3372,7 +3449,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -3411,7 +3488,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3500,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3513,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -3450,7 +3527,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3462,7 +3539,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3475,7 +3552,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -3508,7 +3585,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3520,7 +3597,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3533,7 +3610,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -3551,7 +3628,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3640,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3653,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 type PutDNSProviderRequest struct {
@@ -3594,7 +3671,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +3683,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3696,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -3667,7 +3744,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3756,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3769,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -3717,7 +3794,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3729,7 +3806,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3742,7 +3819,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 type PutDrainRequest struct {
@@ -3758,7 +3835,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +3847,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +3860,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -3831,7 +3908,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3843,7 +3920,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3856,7 +3933,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -3881,7 +3958,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3893,7 +3970,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3906,7 +3983,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 type PutRegistryRequest struct {
@@ -3921,7 +3998,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3933,7 +4010,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3946,7 +4023,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -3987,7 +4064,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3999,7 +4076,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4012,7 +4089,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -4037,7 +4114,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4049,7 +4126,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4062,7 +4139,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 type CreateTokenRequest struct {
@@ -4078,7 +4155,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4090,7 +4167,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4103,7 +4180,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -4151,7 +4228,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4163,7 +4240,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4176,7 +4253,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -4203,7 +4280,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4215,7 +4292,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4228,7 +4305,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -4255,7 +4332,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4267,7 +4344,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4280,7 +4357,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -4305,7 +4382,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4317,7 +4394,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4330,7 +4407,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 type OpenConsoleRequest struct {
@@ -4341,7 +4418,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4353,7 +4430,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4366,7 +4443,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 type SignInRequest struct {
@@ -4377,7 +4454,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4389,7 +4466,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4402,7 +4479,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 type SignOutRequest struct {
@@ -4413,7 +4490,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4425,7 +4502,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4438,7 +4515,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 type PassReply struct {
@@ -4451,7 +4528,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4463,7 +4540,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4476,7 +4553,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -4501,7 +4578,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4513,7 +4590,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4526,7 +4603,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 type PutPoolRequest struct {
@@ -4539,7 +4616,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4551,7 +4628,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4564,7 +4641,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -4593,7 +4670,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4605,7 +4682,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4618,7 +4695,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -4670,7 +4747,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4682,7 +4759,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4695,7 +4772,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -4813,7 +4890,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4825,7 +4902,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4838,7 +4915,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -5057,7 +5134,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5069,7 +5146,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5082,7 +5159,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Open) GetKind() string {
@@ -5207,7 +5284,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5219,7 +5296,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5232,7 +5309,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -5258,7 +5335,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5270,7 +5347,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5283,7 +5360,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -5303,7 +5380,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5315,7 +5392,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5328,7 +5405,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Failure) GetCode() string {
@@ -5389,7 +5466,14 @@ const file_control_proto_rawDesc = "" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\"{\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"\x87\x01\n" +
+	"\fPointRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\x12\x16\n" +
+	"\x06moment\x18\x03 \x01(\fR\x06moment\x12\x12\n" +
+	"\x04into\x18\x04 \x01(\tR\x04into\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"{\n" +
 	"\x14RestoreBackupRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06backup\x18\x02 \x01(\tR\x06backup\x12\x1a\n" +
@@ -5764,7 +5848,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\xe9=\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xef?\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -5828,7 +5912,12 @@ const file_control_proto_rawDesc = "" +
 	"ReadBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x16.slipway.v1.BuildChunk0\x01\x12D\n" +
 	"\rRestoreBackup\x12 .slipway.v1.RestoreBackupRequest\x1a\x11.slipway.v1.Empty\x12H\n" +
 	"\x0ePrepareRestore\x12 .slipway.v1.RestoreBackupRequest\x1a\x14.slipway.v1.Document\x12F\n" +
-	"\fStartRestore\x12 .slipway.v1.RestoreBackupRequest\x1a\x14.slipway.v1.Document\x12I\n" +
+	"\fStartRestore\x12 .slipway.v1.RestoreBackupRequest\x1a\x14.slipway.v1.Document\x12=\n" +
+	"\n" +
+	"GetArchive\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12C\n" +
+	"\x10CreateBaseBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12;\n" +
+	"\tFindPoint\x12\x18.slipway.v1.PointRequest\x1a\x14.slipway.v1.Document\x12C\n" +
+	"\x11StartPointRestore\x12\x18.slipway.v1.PointRequest\x1a\x14.slipway.v1.Document\x12I\n" +
 	"\x0eGetBackupStore\x12!.slipway.v1.GetBackupStoreRequest\x1a\x14.slipway.v1.Document\x12I\n" +
 	"\x0ePutBackupStore\x12!.slipway.v1.PutBackupStoreRequest\x1a\x14.slipway.v1.Document\x12L\n" +
 	"\x11RemoveBackupStore\x12$.slipway.v1.RemoveBackupStoreRequest\x1a\x11.slipway.v1.Empty\x129\n" +
@@ -5910,7 +5999,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 96)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -5924,104 +6013,105 @@ var file_control_proto_goTypes = []any{
 	(*MoveDomainRequest)(nil),                 // 9: slipway.v1.MoveDomainRequest
 	(*MoveResourceRequest)(nil),               // 10: slipway.v1.MoveResourceRequest
 	(*ObjectRequest)(nil),                     // 11: slipway.v1.ObjectRequest
-	(*RestoreBackupRequest)(nil),              // 12: slipway.v1.RestoreBackupRequest
-	(*VolumeRequest)(nil),                     // 13: slipway.v1.VolumeRequest
-	(*GetBackupStoreRequest)(nil),             // 14: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 15: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 16: slipway.v1.RemoveBackupStoreRequest
-	(*GetAWSRequest)(nil),                     // 17: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 18: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 19: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 20: slipway.v1.ServiceRequest
-	(*SetTimerRequest)(nil),                   // 21: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 22: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 23: slipway.v1.CloneAppRequest
-	(*ExpireAppRequest)(nil),                  // 24: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 25: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 26: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 27: slipway.v1.HasSourceReply
-	(*UploadSourceRequest)(nil),               // 28: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 29: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 30: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 31: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 32: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 33: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 34: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 35: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 36: slipway.v1.SetEnvRequest
-	(*ScaleRequest)(nil),                      // 37: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 38: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 39: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 40: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 41: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 42: slipway.v1.CapacityRequest
-	(*NodeRequest)(nil),                       // 43: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 44: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 45: slipway.v1.ListServersRequest
-	(*PlanUpgradeRequest)(nil),                // 46: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 47: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 48: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 49: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 50: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 51: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 52: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 53: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 54: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 55: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 56: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 57: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 58: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 59: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 60: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 61: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 62: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 63: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 64: slipway.v1.RemoveDNSProviderRequest
-	(*ListDrainsRequest)(nil),                 // 65: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 66: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 67: slipway.v1.DrainRequest
-	(*ListRegistriesRequest)(nil),             // 68: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 69: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 70: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 71: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 72: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 73: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 74: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 75: slipway.v1.RotateJoinTokenRequest
-	(*GetCallerRequest)(nil),                  // 76: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 77: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 78: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 79: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 80: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 81: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 82: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 83: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 84: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 85: slipway.v1.Frame
-	(*Open)(nil),                              // 86: slipway.v1.Open
-	(*Resize)(nil),                            // 87: slipway.v1.Resize
-	(*Exit)(nil),                              // 88: slipway.v1.Exit
-	(*Failure)(nil),                           // 89: slipway.v1.Failure
-	nil,                                       // 90: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 91: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 92: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 93: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 94: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 95: slipway.v1.RunRequest.EnvEntry
+	(*PointRequest)(nil),                      // 12: slipway.v1.PointRequest
+	(*RestoreBackupRequest)(nil),              // 13: slipway.v1.RestoreBackupRequest
+	(*VolumeRequest)(nil),                     // 14: slipway.v1.VolumeRequest
+	(*GetBackupStoreRequest)(nil),             // 15: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 16: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 17: slipway.v1.RemoveBackupStoreRequest
+	(*GetAWSRequest)(nil),                     // 18: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 19: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 20: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 21: slipway.v1.ServiceRequest
+	(*SetTimerRequest)(nil),                   // 22: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 23: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 24: slipway.v1.CloneAppRequest
+	(*ExpireAppRequest)(nil),                  // 25: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 26: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 27: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 28: slipway.v1.HasSourceReply
+	(*UploadSourceRequest)(nil),               // 29: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 30: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 31: slipway.v1.CreateBuildRequest
+	(*BuildChunk)(nil),                        // 32: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 33: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 34: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 35: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 36: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 37: slipway.v1.SetEnvRequest
+	(*ScaleRequest)(nil),                      // 38: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 39: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 40: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 41: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 42: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 43: slipway.v1.CapacityRequest
+	(*NodeRequest)(nil),                       // 44: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 45: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 46: slipway.v1.ListServersRequest
+	(*PlanUpgradeRequest)(nil),                // 47: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 48: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 49: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 50: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 51: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 52: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 53: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 54: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 55: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 56: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 57: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 58: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 59: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 60: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 61: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 62: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 63: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 64: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 65: slipway.v1.RemoveDNSProviderRequest
+	(*ListDrainsRequest)(nil),                 // 66: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 67: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 68: slipway.v1.DrainRequest
+	(*ListRegistriesRequest)(nil),             // 69: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 70: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 71: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 72: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 73: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 74: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 75: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 76: slipway.v1.RotateJoinTokenRequest
+	(*GetCallerRequest)(nil),                  // 77: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 78: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 79: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 80: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 81: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 82: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 83: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 84: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 85: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 86: slipway.v1.Frame
+	(*Open)(nil),                              // 87: slipway.v1.Open
+	(*Resize)(nil),                            // 88: slipway.v1.Resize
+	(*Exit)(nil),                              // 89: slipway.v1.Exit
+	(*Failure)(nil),                           // 90: slipway.v1.Failure
+	nil,                                       // 91: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 92: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 93: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 94: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 95: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 96: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	90,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	91,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	40,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	41,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	92,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	93,  // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	94,  // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	95,  // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	86,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	87,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	88,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	89,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	91,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	92,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	41,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	42,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	93,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	94,  // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	95,  // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	96,  // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	87,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	88,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	89,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	90,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 12: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 13: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 14: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -6029,17 +6119,17 @@ var file_control_proto_depIdxs = []int32{
 	7,   // 16: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
 	7,   // 17: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
 	7,   // 18: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	22,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	23,  // 20: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	24,  // 21: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	25,  // 22: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	20,  // 23: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	23,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	24,  // 20: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	25,  // 21: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	26,  // 22: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	21,  // 23: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
 	7,   // 24: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 25: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 26: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
 	7,   // 27: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	13,  // 28: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	13,  // 29: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	14,  // 28: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	14,  // 29: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
 	6,   // 30: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
 	7,   // 31: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
 	7,   // 32: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
@@ -6047,19 +6137,19 @@ var file_control_proto_depIdxs = []int32{
 	9,   // 34: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
 	7,   // 35: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
 	8,   // 36: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	26,  // 37: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	28,  // 38: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	30,  // 39: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	27,  // 37: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	29,  // 38: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	31,  // 39: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
 	7,   // 40: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
 	11,  // 41: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
 	11,  // 42: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	32,  // 43: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	33,  // 44: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	33,  // 43: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	34,  // 44: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
 	7,   // 45: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
 	11,  // 46: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	34,  // 47: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	35,  // 47: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
 	11,  // 48: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	36,  // 49: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	37,  // 49: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
 	11,  // 50: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
 	11,  // 51: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
 	11,  // 52: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
@@ -6067,8 +6157,8 @@ var file_control_proto_depIdxs = []int32{
 	11,  // 54: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
 	11,  // 55: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
 	7,   // 56: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	37,  // 57: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	20,  // 58: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	38,  // 57: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	21,  // 58: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
 	7,   // 59: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
 	11,  // 60: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
 	10,  // 61: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
@@ -6077,191 +6167,199 @@ var file_control_proto_depIdxs = []int32{
 	11,  // 64: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
 	11,  // 65: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
 	11,  // 66: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	12,  // 67: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	12,  // 68: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	12,  // 69: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	14,  // 70: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	15,  // 71: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	16,  // 72: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	17,  // 73: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	18,  // 74: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	19,  // 75: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	7,   // 76: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	21,  // 77: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	11,  // 78: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	83,  // 79: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	11,  // 80: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	11,  // 81: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	84,  // 82: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	85,  // 83: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	11,  // 84: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	20,  // 85: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	38,  // 86: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	39,  // 87: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	42,  // 88: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 89: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	43,  // 90: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	43,  // 91: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	44,  // 92: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	43,  // 93: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	81,  // 94: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	82,  // 95: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	45,  // 96: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	48,  // 97: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	46,  // 98: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	47,  // 99: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	49,  // 100: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	50,  // 101: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	51,  // 102: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	53,  // 103: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	54,  // 104: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	68,  // 105: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	69,  // 106: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	70,  // 107: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	55,  // 108: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	56,  // 109: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	57,  // 110: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	57,  // 111: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	58,  // 112: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	59,  // 113: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	60,  // 114: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	61,  // 115: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	62,  // 116: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	63,  // 117: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	64,  // 118: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	65,  // 119: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	66,  // 120: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	67,  // 121: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	67,  // 122: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	71,  // 123: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	72,  // 124: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	74,  // 125: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	75,  // 126: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	76,  // 127: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	77,  // 128: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	78,  // 129: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	79,  // 130: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 131: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 132: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 133: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 134: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 135: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 136: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 137: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 138: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	1,   // 139: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 140: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 141: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 142: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 143: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 144: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 145: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 146: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 147: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 148: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	2,   // 149: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 150: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 151: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 152: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 153: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 154: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 155: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	27,  // 156: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	29,  // 157: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 158: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 159: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 160: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	31,  // 161: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 162: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	85,  // 163: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 164: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 165: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 166: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	35,  // 167: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 168: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 169: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 170: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 171: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 172: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 173: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 174: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 175: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 176: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 177: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 178: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 179: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 180: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 181: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 182: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 183: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 184: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	31,  // 185: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 186: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 187: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 188: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 189: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 190: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 191: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	1,   // 192: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 193: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 194: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 195: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 196: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 197: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 198: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 199: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 200: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 201: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	85,  // 202: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 203: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 204: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 205: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 206: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 207: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 208: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 209: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 210: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 211: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 212: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 213: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 214: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 215: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 216: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 217: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 218: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	2,   // 219: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 220: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	52,  // 221: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 222: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 223: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 224: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 225: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 226: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 227: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 228: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 229: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 230: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 231: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 232: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 233: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 234: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 235: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 236: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 237: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	2,   // 238: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 239: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 240: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 241: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	2,   // 242: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	73,  // 243: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 244: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	73,  // 245: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 246: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	80,  // 247: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	80,  // 248: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 249: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	131, // [131:250] is the sub-list for method output_type
-	12,  // [12:131] is the sub-list for method input_type
+	13,  // 67: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	13,  // 68: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	13,  // 69: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	11,  // 70: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	11,  // 71: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	12,  // 72: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	12,  // 73: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	15,  // 74: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	16,  // 75: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	17,  // 76: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	18,  // 77: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	19,  // 78: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	20,  // 79: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	7,   // 80: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	22,  // 81: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	11,  // 82: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	84,  // 83: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	11,  // 84: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	11,  // 85: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	85,  // 86: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	86,  // 87: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	11,  // 88: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	21,  // 89: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	39,  // 90: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	40,  // 91: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	43,  // 92: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 93: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	44,  // 94: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	44,  // 95: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	45,  // 96: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	44,  // 97: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	82,  // 98: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	83,  // 99: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	46,  // 100: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	49,  // 101: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	47,  // 102: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	48,  // 103: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	50,  // 104: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	51,  // 105: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	52,  // 106: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	54,  // 107: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	55,  // 108: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	69,  // 109: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	70,  // 110: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	71,  // 111: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	56,  // 112: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	57,  // 113: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	58,  // 114: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	58,  // 115: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	59,  // 116: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	60,  // 117: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	61,  // 118: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	62,  // 119: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	63,  // 120: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	64,  // 121: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	65,  // 122: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	66,  // 123: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	67,  // 124: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	68,  // 125: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	68,  // 126: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	72,  // 127: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	73,  // 128: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	75,  // 129: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	76,  // 130: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	77,  // 131: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	78,  // 132: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	79,  // 133: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	80,  // 134: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 135: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 136: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 137: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 138: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 139: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 140: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 141: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 142: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	1,   // 143: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 144: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 145: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 146: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 147: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 148: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 149: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 150: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 151: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 152: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	2,   // 153: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 154: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 155: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 156: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 157: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 158: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 159: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	28,  // 160: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	30,  // 161: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 162: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 163: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 164: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	32,  // 165: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 166: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	86,  // 167: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 168: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 169: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 170: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	36,  // 171: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 172: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 173: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 174: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 175: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 176: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 177: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 178: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 179: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 180: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 181: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 182: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 183: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 184: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 185: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 186: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 187: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 188: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	32,  // 189: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 190: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 191: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 192: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 193: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 194: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 195: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 196: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 197: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 198: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 199: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	1,   // 200: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 201: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 202: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 203: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 204: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 205: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 206: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 207: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 208: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 209: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	86,  // 210: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 211: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 212: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 213: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 214: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 215: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 216: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 217: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 218: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 219: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 220: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 221: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 222: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 223: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 224: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 225: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 226: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	2,   // 227: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 228: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	53,  // 229: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 230: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 231: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 232: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 233: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 234: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 235: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 236: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 237: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 238: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 239: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 240: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 241: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 242: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 243: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 244: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 245: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	2,   // 246: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 247: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 248: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 249: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	2,   // 250: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	74,  // 251: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 252: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	74,  // 253: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 254: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	81,  // 255: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	81,  // 256: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 257: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	135, // [135:258] is the sub-list for method output_type
+	12,  // [12:135] is the sub-list for method input_type
 	12,  // [12:12] is the sub-list for extension type_name
 	12,  // [12:12] is the sub-list for extension extendee
 	0,   // [0:12] is the sub-list for field type_name
@@ -6272,16 +6370,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[37].OneofWrappers = []any{}
-	file_control_proto_msgTypes[39].OneofWrappers = []any{
+	file_control_proto_msgTypes[38].OneofWrappers = []any{}
+	file_control_proto_msgTypes[40].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[44].OneofWrappers = []any{}
-	file_control_proto_msgTypes[85].OneofWrappers = []any{
+	file_control_proto_msgTypes[45].OneofWrappers = []any{}
+	file_control_proto_msgTypes[86].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -6301,7 +6399,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   96,
+			NumMessages:   97,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -83,6 +83,10 @@ const (
 	Control_RestoreBackup_FullMethodName              = "/slipway.v1.Control/RestoreBackup"
 	Control_PrepareRestore_FullMethodName             = "/slipway.v1.Control/PrepareRestore"
 	Control_StartRestore_FullMethodName               = "/slipway.v1.Control/StartRestore"
+	Control_GetArchive_FullMethodName                 = "/slipway.v1.Control/GetArchive"
+	Control_CreateBaseBackup_FullMethodName           = "/slipway.v1.Control/CreateBaseBackup"
+	Control_FindPoint_FullMethodName                  = "/slipway.v1.Control/FindPoint"
+	Control_StartPointRestore_FullMethodName          = "/slipway.v1.Control/StartPointRestore"
 	Control_GetBackupStore_FullMethodName             = "/slipway.v1.Control/GetBackupStore"
 	Control_PutBackupStore_FullMethodName             = "/slipway.v1.Control/PutBackupStore"
 	Control_RemoveBackupStore_FullMethodName          = "/slipway.v1.Control/RemoveBackupStore"
@@ -222,6 +226,10 @@ type ControlClient interface {
 	RestoreBackup(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Empty, error)
 	PrepareRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error)
 	StartRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error)
+	GetArchive(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	CreateBaseBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	FindPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Document, error)
+	StartPointRestore(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Document, error)
 	GetBackupStore(ctx context.Context, in *GetBackupStoreRequest, opts ...grpc.CallOption) (*Document, error)
 	// PutBackupStore has the rack keep backups in a bucket as well. It writes to it first, and reads that back.
 	PutBackupStore(ctx context.Context, in *PutBackupStoreRequest, opts ...grpc.CallOption) (*Document, error)
@@ -956,6 +964,46 @@ func (c *controlClient) StartRestore(ctx context.Context, in *RestoreBackupReque
 	return out, nil
 }
 
+func (c *controlClient) GetArchive(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetArchive_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) CreateBaseBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_CreateBaseBackup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) FindPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_FindPoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) StartPointRestore(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_StartPointRestore_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) GetBackupStore(ctx context.Context, in *GetBackupStoreRequest, opts ...grpc.CallOption) (*Document, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
@@ -1657,6 +1705,10 @@ type ControlServer interface {
 	RestoreBackup(context.Context, *RestoreBackupRequest) (*Empty, error)
 	PrepareRestore(context.Context, *RestoreBackupRequest) (*Document, error)
 	StartRestore(context.Context, *RestoreBackupRequest) (*Document, error)
+	GetArchive(context.Context, *ObjectRequest) (*Document, error)
+	CreateBaseBackup(context.Context, *ObjectRequest) (*Document, error)
+	FindPoint(context.Context, *PointRequest) (*Document, error)
+	StartPointRestore(context.Context, *PointRequest) (*Document, error)
 	GetBackupStore(context.Context, *GetBackupStoreRequest) (*Document, error)
 	// PutBackupStore has the rack keep backups in a bucket as well. It writes to it first, and reads that back.
 	PutBackupStore(context.Context, *PutBackupStoreRequest) (*Document, error)
@@ -1933,6 +1985,18 @@ func (UnimplementedControlServer) PrepareRestore(context.Context, *RestoreBackup
 }
 func (UnimplementedControlServer) StartRestore(context.Context, *RestoreBackupRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method StartRestore not implemented")
+}
+func (UnimplementedControlServer) GetArchive(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetArchive not implemented")
+}
+func (UnimplementedControlServer) CreateBaseBackup(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method CreateBaseBackup not implemented")
+}
+func (UnimplementedControlServer) FindPoint(context.Context, *PointRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method FindPoint not implemented")
+}
+func (UnimplementedControlServer) StartPointRestore(context.Context, *PointRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method StartPointRestore not implemented")
 }
 func (UnimplementedControlServer) GetBackupStore(context.Context, *GetBackupStoreRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetBackupStore not implemented")
@@ -3121,6 +3185,78 @@ func _Control_StartRestore_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).StartRestore(ctx, req.(*RestoreBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetArchive_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetArchive(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetArchive_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetArchive(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_CreateBaseBackup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).CreateBaseBackup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_CreateBaseBackup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).CreateBaseBackup(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_FindPoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).FindPoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_FindPoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).FindPoint(ctx, req.(*PointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_StartPointRestore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).StartPointRestore(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_StartPointRestore_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).StartPointRestore(ctx, req.(*PointRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -4404,6 +4540,22 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "StartRestore",
 			Handler:    _Control_StartRestore_Handler,
+		},
+		{
+			MethodName: "GetArchive",
+			Handler:    _Control_GetArchive_Handler,
+		},
+		{
+			MethodName: "CreateBaseBackup",
+			Handler:    _Control_CreateBaseBackup_Handler,
+		},
+		{
+			MethodName: "FindPoint",
+			Handler:    _Control_FindPoint_Handler,
+		},
+		{
+			MethodName: "StartPointRestore",
+			Handler:    _Control_StartPointRestore_Handler,
 		},
 		{
 			MethodName: "GetBackupStore",

@@ -62,6 +62,7 @@ func Later() map[uint32][]Command {
 		FormatNotes:   {NoteEnd{}, NoteSession{}, PutValues{}, SetTargets{}, NoteTargets{}},
 		FormatVolumes: {
 			PutRehearsal{},
+			NoteArchive{}, MarkArchive{},
 			ReportDisk{}, RefuseTwin{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},
 		},

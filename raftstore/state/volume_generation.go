@@ -50,6 +50,10 @@ func (c *change) applyToVolumes(cmd Command) *api.Error {
 		return c.dropGeneration(cmd)
 	case BeginRestore:
 		return c.beginRestore(cmd)
+	case NoteArchive:
+		return c.noteArchive(cmd)
+	case MarkArchive:
+		return c.markArchive(cmd)
 	case FillVolume:
 		return c.fillVolume(cmd)
 	case EndRestore:
@@ -77,8 +81,8 @@ func idle(r *api.VolumeRecord) *api.Error {
 	if !r.Restoring() {
 		return nil
 	}
-	return api.Errorf(api.CodeConflict, "backup %s is being restored into %s; wait for that: slipway volumes -a %s",
-		r.Restore.Backup, r.Name(), r.App)
+	return api.Errorf(api.CodeConflict, "%s is being restored into %s; wait for that: slipway volumes -a %s",
+		r.Restore.Source(), r.Name(), r.App)
 }
 
 // nextGeneration returns a new generation of a record, without a node.
@@ -161,6 +165,7 @@ func (c *change) revertVolume(cmd RevertVolume) *api.Error {
 	c.event("volume.reverted", r.App, r.Name(),
 		fmt.Sprintf("from generation %d to %d, on node %s", r.Current.Number, g.Number, g.NodeName))
 	r.Older = slices.Delete(r.Older, i, i+1)
+	c.endHistory(&r)
 	c.use(&r, g, fmt.Sprintf("its volume went back to generation %d", g.Number))
 	return nil
 }

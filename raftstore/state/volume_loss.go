@@ -43,7 +43,11 @@ func (v *View) LossOf(r *api.VolumeRecord) *api.Loss {
 func (v *View) wayBack(r *api.VolumeRecord) (command, backup string) {
 	a, _ := v.App(r.App)
 	_, deployed := v.Spec(v.TargetRelease(a), r.Service)
-	if b, usual := v.lastBackup(r.Key()); b != nil && deployed {
+	b, usual := v.lastBackup(r.Key())
+	if command, backup = archiveWayBack(r, b); command != "" && deployed {
+		return command, backup
+	}
+	if b != nil && deployed {
 		name := r.Name()
 		if !usual {
 			name += " " + string(b.ID)

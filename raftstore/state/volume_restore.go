@@ -11,11 +11,12 @@ import (
 // A restore has three steps. The data in use do not change before the last one, so it can fail at any point.
 type (
 	// BeginRestore adds a generation to the volume of a resource, to be filled from a backup. It returns the ID of the
-	// record. Suffix is as in GiveUpVolume.
+	// record. Suffix is as in GiveUpVolume. With a Point, which may be of another app, Backup is its base backup.
 	BeginRestore struct {
 		Key    api.ServiceKey
 		Backup api.BackupID
 		Suffix string
+		Point  *api.Point `json:",omitempty"`
 	}
 	// FillVolume creates the process that loads the backup. Its node becomes that of the generation.
 	FillVolume struct {
@@ -47,7 +48,7 @@ func (c *change) beginRestore(cmd BeginRestore) *api.Error {
 		return api.NotFound("database", string(cmd.Key.Service.Resource()), nil)
 	}
 	usable := func(b *api.Backup) bool { return b.ID == cmd.Backup && b.Status.Kept() }
-	if !slices.ContainsFunc(c.Backups(a.Name, ""), usable) {
+	if cmd.Point == nil && !slices.ContainsFunc(c.Backups(a.Name, ""), usable) {
 		return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway resources backups -a "+string(a.Name))
 	}
 	r := api.VolumeRecord{ // for a database that has never started
@@ -62,10 +63,13 @@ func (c *change) beginRestore(cmd BeginRestore) *api.Error {
 	}
 	into := c.nextGeneration(&r, cmd.Suffix)
 	into.Backup, into.Used = cmd.Backup, KeptVolumes(spec, 1)
-	r.Restore = &api.Restore{Backup: cmd.Backup, Status: api.RestoreRunning, Into: into, Author: c.actor}
+	if cmd.Point != nil {
+		into.Moment = cmd.Point.At
+	}
+	r.Restore = &api.Restore{Backup: cmd.Backup, Status: api.RestoreRunning, Into: into, Author: c.actor, Point: cmd.Point}
 	c.saveVolume(r)
 	c.value = string(r.ID)
-	c.event("restore.started", r.App, r.Name(), fmt.Sprintf("backup %s into generation %d", cmd.Backup, into.Number))
+	c.event("restore.started", r.App, r.Name(), fmt.Sprintf("%s into generation %d", into.Source(), into.Number))
 	return nil
 }
 
@@ -121,8 +125,9 @@ func (c *change) endRestore(cmd EndRestore) *api.Error {
 	default:
 		r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
 		c.event("restore.done", r.App, r.Name(),
-			fmt.Sprintf("backup %s is in use, as generation %d on node %s", into.Backup, into.Number, into.NodeName))
-		c.use(&r, into, fmt.Sprintf("backup %s was restored", into.Backup))
+			fmt.Sprintf("%s is in use, as generation %d on node %s", into.Source(), into.Number, into.NodeName))
+		c.endHistory(&r)
+		c.use(&r, into, into.Source()+" was restored")
 	}
 	return nil
 }

@@ -148,6 +148,11 @@ func runRules() map[string]rule {
 		control + "PrepareRestore": deploy,
 		control + "StartRestore":   deploy,
 
+		control + "GetArchive":        read,
+		control + "FindPoint":         read,
+		control + "CreateBaseBackup":  deploy,
+		control + "StartPointRestore": deploy,
+
 		control + "ListVolumeRecords": read,
 		control + "GiveUpVolume":      deploy,
 		control + "RevertVolume":      deploy,

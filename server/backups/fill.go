@@ -67,6 +67,9 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
 func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 	ctx, cancel := context.WithTimeout(ctx, restoreMax)
 	defer cancel()
+	if record.Restore.Point != nil {
+		return r.fillFromArchive(ctx, record)
+	}
 	b := backupOf(r.cfg.Store.View(), record)
 	if b == nil {
 		return api.NotFound("backup", string(record.Restore.Backup), nil)
@@ -111,9 +114,10 @@ func (r *Runner) startFilling(ctx context.Context, record *api.VolumeRecord, b *
 	if err != nil {
 		return nil, err
 	}
+	disk := 3 * b.Dump // the dump, and the data loaded from it
 	p := api.Process{
 		ID: api.NewIDs(r.cfg.Rand()).Process(), App: record.App, Service: spec.Name, Kind: api.KindRun,
-		Release: release.ID, Ask: fillingAsk(v, record.Key(), spec, b),
+		Release: release.ID, Ask: fillingAsk(v, record.Key(), spec, disk),
 		Cause: "restores backup " + string(b.ID), Run: &api.RunSpec{Timeout: restoreMax, Author: "rack", Restore: b.ID},
 	}
 	if err := r.cfg.Secrets.SealCommand(&p, secrets.Services[spec.Name].Command); err != nil {
@@ -132,13 +136,13 @@ func (r *Runner) startFilling(ctx context.Context, record *api.VolumeRecord, b *
 // fillingAsk returns what the database that fills a generation reserves. Its node must have room for the real one
 // afterwards. If no node has, and the real one can stay where it is, it asks only for what it writes. The scheduler
 // then keeps it on that node.
-func fillingAsk(v *state.View, k api.ServiceKey, spec *api.ServiceSpec, b *api.Backup) api.Amount {
+func fillingAsk(v *state.View, k api.ServiceKey, spec *api.ServiceSpec, writes api.Bytes) api.Amount {
 	whole := spec.Scale.Ask
 	if s, ok := v.Service(k); ok {
 		whole = s.Scaled(spec.Scale).Ask
 	}
 	least := whole
-	least.Disk = 3 * b.Dump // the dump, and the data loaded from it
+	least.Disk = writes
 	whole.Disk = max(whole.Disk, least.Disk)
 	stays := false
 	for n := range v.Nodes() {

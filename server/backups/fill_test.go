@@ -70,7 +70,7 @@ func (r *room) place(run api.RunSpec) api.NodeID {
 	p := api.Process{ID: "pload", App: "shop", Service: r.spec.Name, Kind: api.KindRun, Release: "R1", Run: &run,
 		Ask: api.Amount{Memory: api.GiB, Disk: 3 * r.backup.Dump}}
 	if run.Restore != "" {
-		p.Ask = fillingAsk(r.View(), r.backup.Service(), &r.spec, &r.backup)
+		p.Ask = fillingAsk(r.View(), r.backup.Service(), &r.spec, 3*r.backup.Dump)
 	}
 	r.must(state.CreateProcess{Process: p})
 	plan, _ := scheduler.Schedule(r.View(), nil, slices.Collect(r.View().Pending()), scheduler.Input{Now: noon, IDs: api.NewIDs(1)})

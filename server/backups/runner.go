@@ -46,6 +46,8 @@ type Config struct {
 	Objects Objects
 	Secrets Secrets
 	Vault   *vault.Store
+	// Archives are read by restores to a point in time.
+	Archives Archives
 	// Bucket returns the bucket that gets every backup.
 	Bucket func(s *state.BackupStore) (Bucket, error)
 	// Spread copies an object to the servers, and returns when a majority has it.

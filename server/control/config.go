@@ -181,6 +181,8 @@ type Config struct {
 	Canaries func() map[api.CanaryID]api.CanaryCount
 	// Backups reads the backups of resources. It is nil if there are none.
 	Backups Backups
+	// Archives reads the archives of Postgres databases. It is nil if there are none.
+	Archives Archives
 	// CheckProvider checks whether a pool may get machines this way. NextOf returns what the rack will do next in a pool,
 	// and why. Both may be nil.
 	CheckProvider func(context.Context, api.PoolName, *pools.Growth) error

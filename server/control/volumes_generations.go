@@ -99,7 +99,7 @@ func lossOf(v *state.View, k api.ServiceKey) (loss *api.Loss) {
 func (w *whyBuilder) losses(records []*api.VolumeRecord) {
 	for _, r := range records {
 		if r.Restoring() {
-			w.add(r.Restore.Into.Created, string(r.Service), "backup %s is being restored", r.Restore.Backup)
+			w.add(r.Restore.Into.Created, string(r.Service), "%s is being restored", r.Restore.Source())
 		} else if loss := w.view.LossOf(r); loss != nil {
 			w.add(loss.Since, string(r.Service), "%s", loss)
 		}

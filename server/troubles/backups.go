@@ -20,7 +20,8 @@ func (s *search) backups(a *api.App) {
 		refused := s.refusedByBucket(last, all)
 		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,
 			Next: []string{command(a.Name, "resources", "backups"), command(a.Name, "resources", "backup", name)}}
-		late := s.Now.Sub(proved) > backupAge
+		deadline := s.backupDeadline(a, k, proved)
+		late := s.Now.After(deadline)
 		switch {
 		case last != nil && last.Status != api.BackupProved:
 			t.State, t.Since, t.Urgent = string(last.Status), last.Ended, late || last.Status == api.BackupDamaged
@@ -30,7 +31,7 @@ func (s *search) backups(a *api.App) {
 			}
 			t.Evidence = []string{fmt.Sprintf("backup %s%s", last.ID, AfterColon(last.Message))}
 		case late:
-			t.State, t.Summary, t.Since, t.Urgent = "late", "the backup of "+name+" is late", proved.Add(backupAge), true
+			t.State, t.Summary, t.Since, t.Urgent = "late", "the backup of "+name+" is late", deadline, true
 		case refused != nil:
 			t.State, t.Summary, t.Since = "unstored", "the last backup of "+name+" is not in the bucket", last.Ended
 			t.Evidence, t.Next = []string{refused.StoreProblem}, t.Next[:1]
@@ -51,6 +52,14 @@ func (s *search) backups(a *api.App) {
 		}
 		s.add(t)
 	}
+}
+
+// backupDeadline returns when the backup after one of a time is late.
+func (s *search) backupDeadline(a *api.App, k api.ServiceKey, last time.Time) time.Time {
+	if spec, ok := s.v.Spec(s.v.TargetRelease(a), k.Service); ok && spec.BackupSchedule != "" {
+		return backups.NextTurn(k, spec.BackupSchedule, last).Add(backupAge - 24*time.Hour)
+	}
+	return last.Add(backupAge)
 }
 
 // lastBackups returns the backup that was made or tried last, and the newest proved one. all is sorted from new to old.

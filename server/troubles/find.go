@@ -41,6 +41,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).oversizedVolumes,
 	(*search).volumes,
 	(*search).backups,
+	(*search).archives,
 	(*search).certificates,
 	(*search).builds,
 	(*search).deployments,

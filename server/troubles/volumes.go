@@ -33,7 +33,7 @@ func (s *search) volumes(a *api.App) {
 		}
 		t.Summary = fmt.Sprintf("the data of %s are %s", r.Name(), t.State)
 		if last := r.Restore; r.Restoring() {
-			t.Evidence = append(t.Evidence, fmt.Sprintf("backup %s is being restored", last.Backup))
+			t.Evidence = append(t.Evidence, last.Source()+" is being restored")
 			t.Advice, t.Next = "", []string{command(a.Name, "volumes")}
 		} else if last != nil && last.Status == api.RestoreFailed && last.Ended.After(loss.Since) {
 			t.Evidence = append(t.Evidence, fmt.Sprintf("the restore of %s has failed: %s", last.Backup, last.Message))

@@ -102,11 +102,14 @@ func (s CLI) describeResource(
 	if r.Usage, err = rack.Usage(ctx, app, r); err != nil {
 		return err
 	}
+	if r.Archive, err = archiveOf(ctx, rack, app, &r); err != nil {
+		return err
+	}
 	return s.Print(r, func() error {
 		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "Status", r.Status, "Waits for",
 			r.Waiting, "Image", r.Image,
 			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL, "Backup", s.backupLine(r.Backup)},
-			usageLines(r.Usage)...)...)
+			append(s.archiveLines(r.Archive), usageLines(r.Usage)...)...)...)
 	})
 }
 

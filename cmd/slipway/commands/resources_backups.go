@@ -16,12 +16,16 @@ import (
 )
 
 func (s CLI) backupResourceCommand() *cobra.Command {
-	return s.NewCommand(shell.Command{
+	base := false
+	c := s.NewCommand(shell.Command{
 		Use: "backup RESOURCE", Short: "Back up a database now", Args: shell.Between(1, 1),
 		Long: "Back up a database now, in addition to the backup of each night. The rack tests the backup: it loads\n" +
 			"it into a new database and compares the two. If you interrupt the command, the rack continues.",
 		Example: "  slipway resources backup database",
 		Run: s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+			if base {
+				return s.createBaseBackup(ctx, rack, app, r.Name)
+			}
 			b, err := s.backUp(ctx, rack, app, r.Name)
 			if err != nil {
 				return err
@@ -30,6 +34,8 @@ func (s CLI) backupResourceCommand() *cobra.Command {
 			return s.Print(b, shell.Nothing)
 		}),
 	})
+	c.Flags().BoolVar(&base, "base", false, "make a base backup of Postgres, for restores to a point in time, instead")
+	return c
 }
 
 // backUp makes a backup of a resource, and waits until it is complete.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,33 +16,26 @@ import (
 )
 
 func (s CLI) restoreResourceCommand() *cobra.Command {
+	var point pointFlags
 	to, yes, noBackup := "", false, false
-	c := s.NewCommand(shell.Command{
-		Use: "restore RESOURCE [BACKUP]", Short: "Restore a database from a backup", Args: shell.Between(1, 2),
-		Long: "Replace all data of a database with that of a backup (default: the newest proved one that no restore\n" +
-			"has made). The database need not run, and its node may be lost. The rack loads the backup into a new\n" +
-			"volume on any node, and switches to it only when that has succeeded. The old volume is kept for a\n" +
-			"day, see: slipway volumes. If the database runs, its data is also backed up first. If you interrupt\n" +
-			"the command after that, the rack continues.\n\n" +
-			"With --to, restore into another database of the same type; the first one does not change.",
-		Example: "  slipway resources restore database\n  slipway resources restore database KABCDEFGHIJ --to copy",
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
+		Use: "restore RESOURCE [BACKUP]", Short: "Restore a database from a backup, or to a point in time",
+		Args: shell.Between(1, 2), Long: restoreHelp,
+		Example: "  slipway resources restore database\n  slipway resources restore database KABCDEFGHIJ --to copy\n" +
+			"  slipway resources restore database --at \"2026-05-04 09:12\"\n" +
+			"  slipway resources restore database --before-release v41",
 		Run: func(ctx context.Context, args []string) error {
+			moment, err := point.moment(s.Now(), args[1:], c.Flags().Changed)
+			if err != nil {
+				return err
+			}
 			rack, app, err := s.Open(ctx)
 			if err != nil {
 				return err
 			}
 			r := restore{CLI: s, rack: rack, app: app, into: api.ResourceName(cmp.Or(to, args[0]))}
-			if r.backup, err = chooseBackup(ctx, rack, app, api.ResourceName(args[0]), args[1:]); err != nil {
-				return err
-			}
-			r.noteBackup()
-			if !yes {
-				if err := s.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with backup %s, created %s?", r.into, app,
-					r.backup.ID, s.Ago(r.backup.Created))); err != nil {
-					return err
-				}
-			}
-			done, err := r.run(ctx, noBackup)
+			done, err := r.choose(ctx, args, moment, yes, noBackup)
 			if err != nil {
 				return err
 			}
@@ -49,10 +43,48 @@ func (s CLI) restoreResourceCommand() *cobra.Command {
 			return s.Print(done, shell.Nothing)
 		},
 	})
+	c.Flags().StringVar(&point.at, "at", "", "restore Postgres to this time; in UTC, unless it ends with a zone such as +02:00")
+	c.Flags().StringVar(&point.release, "before-release", "", "restore Postgres to before this release and its migrations")
+	c.Flags().BoolVar(&point.latest, "latest", false, "restore Postgres to the latest moment of its archive")
 	c.Flags().StringVar(&to, "to", "", "restore into this database instead")
 	c.Flags().BoolVar(&noBackup, "no-backup", false, "do not back up the data that is replaced")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
 	return c
+}
+
+const restoreHelp = `Replace all data of a database with that of a backup (default: the newest proved one that no restore
+has made). The database need not run, and its node may be lost. The rack loads the backup into a new
+volume on any node, and switches to it only when that has succeeded. The old volume is kept for a
+day, see: slipway volumes. If the database runs, its data is also backed up first. If you interrupt
+the command after that, the rack continues.
+
+Postgres can also be restored to any second of the window that slipway resources info shows, without
+a backup first. If its data is lost, the default is the latest moment, unless a backup is newer.
+
+With --to, restore into another database of the same type; the first one does not change.`
+
+// choose restores a moment, or else the backup that the arguments name, or else the default.
+func (r restore) choose(ctx context.Context, args []string, m *api.When, yes, noBackup bool) (_ restored, err error) {
+	from := api.ResourceName(args[0])
+	if m == nil && len(args) == 1 {
+		if m, err = afterLoss(ctx, r.rack, r.app, from); err != nil {
+			return restored{}, err
+		}
+	}
+	if m != nil {
+		return r.toPoint(ctx, from, *m, yes)
+	}
+	if r.backup, err = chooseBackup(ctx, r.rack, r.app, from, args[1:]); err != nil {
+		return restored{}, err
+	}
+	r.noteBackup()
+	if !yes {
+		if err := r.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with backup %s, created %s?", r.into, r.app,
+			r.backup.ID, r.Ago(r.backup.Created))); err != nil {
+			return restored{}, err
+		}
+	}
+	return r.run(ctx, noBackup)
 }
 
 // restore is one restore of a backup.
@@ -66,7 +98,8 @@ type restore struct {
 
 // restored is the JSON output of a restore.
 type restored struct {
-	Before     api.BackupID     `json:"before"` // has the data that were replaced; "" if there is none
+	At         time.Time        `json:"at,omitzero"` // for a point in time; Restored is then its base backup
+	Before     api.BackupID     `json:"before"`      // has the data that were replaced; "" if there is none
 	Generation int32            `json:"generation,omitempty"`
 	Node       string           `json:"node,omitempty"`
 	Resource   api.ResourceName `json:"resource"`
@@ -97,16 +130,26 @@ func (r restore) run(ctx context.Context, noBackup bool) (done restored, err err
 			return done, err
 		}
 	}
+	return r.fill(ctx, done, func() (api.VolumeRecord, error) {
+		return r.rack.StartRestore(ctx, r.app, r.backup.ID, r.into)
+	})
+}
+
+// fill calls begin, which starts a restore into a new generation, and waits until the database runs on that.
+func (r restore) fill(ctx context.Context, done restored, begin func() (api.VolumeRecord, error)) (restored, error) {
 	var now api.VolumeStatus
-	err = r.Step("Restoring "+string(r.into), func() (string, error) {
-		begun, err := r.rack.StartRestore(ctx, r.app, r.backup.ID, r.into)
+	err := r.Step("Restoring "+string(r.into), func() (string, error) {
+		begun, err := begin()
 		if err != nil {
 			return "", err
+		}
+		if p := begun.Restore.Point; p != nil {
+			done.At, done.Restored = p.At, p.Base
 		}
 		now, err = r.awaitVolume(ctx, r.rack, &begun, func(v *api.VolumeStatus) (bool, error) {
 			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready, r.Now())
 		})
-		return fmt.Sprintf("backup %s, on node %s", r.backup.ID, now.Current.NodeName), err
+		return fmt.Sprintf("%s, on node %s", begun.Restore.Source(), now.Current.NodeName), err
 	})
 	if err != nil {
 		return done, err

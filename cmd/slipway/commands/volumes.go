@@ -65,7 +65,7 @@ func (s CLI) listVolumes(ctx context.Context) error {
 func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 	add := func(g api.Generation, status string) {
 		if g.Backup != "" {
-			status += ", from backup " + string(g.Backup)
+			status += ", from " + g.Source()
 		}
 		rows = append(rows, []string{string(v.ID), v.Name(), strings.Join(g.Used, " "), strconv.Itoa(int(g.Number)),
 			g.NodeName, s.Ago(g.Created), status})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/manifest/cron"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
@@ -30,7 +31,7 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 	}
 	for _, a := range steps.Apps(v, ch) {
 		for spec := range databases(v, a) {
-			due := next(v, api.ServiceKey{App: a.Name, Service: spec.Name})
+			due := next(v, api.ServiceKey{App: a.Name, Service: spec.Name}, spec.BackupSchedule)
 			switch {
 			case due.IsZero():
 			case in.Now.Before(due):
@@ -96,19 +97,19 @@ func LastVerifiedOf(v *state.View, a *api.App) iter.Seq2[api.ServiceKey, time.Ti
 
 // next returns when a resource needs its next backup. It is zero if the resource does not run, or a backup is in
 // progress.
-func next(v *state.View, k api.ServiceKey) time.Time {
+func next(v *state.View, k api.ServiceKey, schedule string) time.Time {
 	ready, since := runs(v, k)
 	if !ready {
 		return time.Time{}
 	}
 	all := v.Backups(k.App, k.Service)
 	if len(all) == 0 {
-		return nextTurn(k, since)
+		return NextTurn(k, schedule, since)
 	}
 	if all[0].Status == api.BackupRunning {
 		return time.Time{}
 	}
-	due, failed := nextTurn(k, all[0].Created), 0
+	due, failed := NextTurn(k, schedule, all[0].Created), 0
 	for failed < len(all) && !all[failed].Status.Kept() {
 		failed++
 	}
@@ -132,8 +133,13 @@ func runs(v *state.View, k api.ServiceKey) (ready bool, since time.Time) {
 	return ready, since
 }
 
-// nextTurn returns the first turn of a resource after a time.
-func nextTurn(k api.ServiceKey, after time.Time) time.Time {
+// NextTurn returns the first turn of a resource after a time. schedule is that of its spec.
+func NextTurn(k api.ServiceKey, schedule string, after time.Time) time.Time {
+	if schedule != "" {
+		if s, err := cron.Parse(schedule, ""); err == nil { // the manifest has checked it
+			return s.Next(after)
+		}
+	}
 	h := fnv.New32a()
 	h.Write([]byte(k.String())) // never fails
 	at := after.UTC().Truncate(24 * time.Hour).Add(nightBegins + time.Duration(h.Sum32()%turns)*turn)

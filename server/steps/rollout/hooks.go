@@ -35,6 +35,8 @@ func (p *pass) runBeforeHooks(d *api.Deployment) (running bool, failure *api.Fai
 			return false, nil
 		case !ran && p.hookRuns(): // of a deployment that this one replaced
 			return true, nil
+		case !ran && p.awaitsMarks(d):
+			return true, nil
 		case !ran:
 			p.runHook(d, spec, api.HookBefore)
 			return true, nil

@@ -1,0 +1,147 @@
+package control
+
+import (
+	"cmp"
+	"context"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// Archives reads the base backups and the WAL of Postgres databases.
+type Archives interface {
+	Describe(ctx context.Context, r *api.VolumeRecord) (api.Archive, error)
+	// Find returns the point of a moment. A release is given by its ID.
+	Find(ctx context.Context, r *api.VolumeRecord, m api.When) (api.Point, error)
+	// CreateBase makes a base backup and proves it.
+	CreateBase(ctx context.Context, r *api.VolumeRecord) (api.BaseBackup, error)
+}
+
+// archived is a Postgres database that has had data. It need not be in the manifest.
+type archived struct {
+	v      *state.View
+	app    *api.App
+	record *api.VolumeRecord
+}
+
+func (s *Server) findArchived(ctx context.Context, app, name string) (db archived, err error) {
+	if db.v, db.app, err = s.readApp(ctx, app); err != nil {
+		return db, err
+	}
+	if err := needGenerations(db.v); err != nil {
+		return db, err
+	}
+	records := db.v.VolumesOf(api.ServiceKey{App: db.app.Name, Service: api.ResourceName(name).Service()})
+	if len(records) == 0 {
+		_, err := backupResource(db.v, db.app, name)
+		return db, cmp.Or[error](err, api.Errorf(api.CodeNotFound,
+			"%s has never started, so it has no archive; see: slipway resources -a %s", name, app))
+	}
+	if db.record = records[0]; db.record.Resource != "postgres" && db.record.Resource != "postgis" || s.cfg.Archives == nil {
+		return db, api.Errorf(api.CodeInvalid,
+			"%s is a %s, and only Postgres can be restored to a point in time; see: slipway resources backups -a %s", name,
+			db.record.Resource, app)
+	}
+	return db, nil
+}
+
+// off reports whether the manifest has turned the archive off.
+func (db archived) off() bool {
+	spec, ok := db.v.Spec(db.v.TargetRelease(db.app), db.record.Service)
+	return ok && spec.HistoryDays() == 0
+}
+
+// explain adds the database and the next step to an error of its archive.
+func (db archived) explain(what string, err error) error {
+	if db.off() {
+		err = api.Errorf(api.CodeOf(err), "%w; the manifest turns its archive off, with history: 0 or backups: 0", err)
+	}
+	return api.Errorf(api.CodeOf(err), "%s %s: %w; see: slipway resources info %[1]s -a %[4]s", db.record.Name(), what, err,
+		db.app.Name)
+}
+
+// GetArchive describes to which times a database can be restored.
+func (s *Server) GetArchive(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	db, err := s.findArchived(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	a, err := s.cfg.Archives.Describe(ctx, db.record)
+	if db.off() {
+		a.Unsupported = "the manifest turns it off"
+	}
+	return document(a, err)
+}
+
+// CreateBaseBackup makes a base backup of a database, and tries it.
+func (s *Server) CreateBaseBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	db, err := s.findArchived(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if db.off() || db.v.Primary(db.record.Key()) == nil {
+		return nil, pb.Error(db.explain("gets no base backup", api.Errorf(api.CodeConflict, "it sends no WAL")))
+	}
+	b, err := s.cfg.Archives.CreateBase(ctx, db.record)
+	if err != nil {
+		return nil, pb.Error(db.explain("has no new base backup", api.Errorf(api.CodeConflict, "%s", err)))
+	}
+	return document(b, nil)
+}
+
+// findPoint returns the point that a request names, and the resource that is to get it, if the two fit.
+func (s *Server) findPoint(ctx context.Context, r *pb.PointRequest) (p api.Point, into api.ServiceKey, err error) {
+	m, err := pb.Unmarshal[api.When](r.GetMoment())
+	if err != nil || !m.At.IsZero() && m.BeforeRelease != "" {
+		return p, into, api.Errorf(api.CodeInvalid, "name a time or a release, or neither for the latest moment")
+	}
+	db, err := s.findArchived(ctx, r.GetApp(), r.GetResource())
+	if err != nil {
+		return p, into, err
+	}
+	name := cmp.Or(r.GetInto(), r.GetResource())
+	spec, err := backupResource(db.v, db.app, name)
+	if err != nil {
+		return p, into, err
+	}
+	if spec.Resource != db.record.Resource {
+		return p, into, api.Errorf(api.CodeInvalid, "%s is a %s, and %s is a %s", name, spec.Resource, r.GetResource(),
+			db.record.Resource)
+	}
+	if m.BeforeRelease != "" {
+		release, err := findRelease(db.v, db.app, m.BeforeRelease)
+		if err != nil {
+			return p, into, err
+		}
+		m.BeforeRelease = string(release.ID)
+	}
+	if p, err = s.cfg.Archives.Find(ctx, db.record, m); err != nil {
+		return p, into, db.explain("cannot be restored", err)
+	}
+	return p, api.ServiceKey{App: db.app.Name, Service: spec.Name}, nil
+}
+
+// FindPoint checks that a moment of a database can be restored.
+func (s *Server) FindPoint(ctx context.Context, r *pb.PointRequest) (*pb.Document, error) {
+	p, _, err := s.findPoint(ctx, r)
+	return document(p, err)
+}
+
+// StartPointRestore starts to restore a moment of a database into a new generation of the volume of a resource.
+func (s *Server) StartPointRestore(ctx context.Context, r *pb.PointRequest) (*pb.Document, error) {
+	p, into, err := s.findPoint(ctx, r)
+	if err == nil {
+		err = p.Refusal(into.App, api.ResourceName(r.GetResource()), api.ResourceName(r.GetInto()))
+	}
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	req := s.request(ctx, r.GetRequestId())
+	res, err := s.propose(ctx, req, "restore",
+		state.BeginRestore{Key: into, Backup: p.Base, Point: &p, Suffix: req.ids.Suffix()})
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(findVolume(s.cfg.Store.View(), into.App, api.VolumeID(res.Value)))
+}

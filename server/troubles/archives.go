@@ -1,0 +1,60 @@
+package troubles
+
+import (
+	"fmt"
+	"time"
+
+	"slipway/api"
+)
+
+// stallGrace is how long the WAL of a database may fail to reach the vault before that is a trouble.
+const stallGrace = time.Minute
+
+// archives finds the Postgres databases that cannot be restored to every second, although they should.
+func (s *search) archives(a *api.App) {
+	for _, r := range s.v.Volumes(a.Name) {
+		if r.Archive == nil {
+			continue
+		}
+		spec, ok := s.v.Spec(s.v.TargetRelease(a), r.Service)
+		if !ok || spec.HistoryDays() == 0 || s.v.Primary(r.Key()) == nil { // if it is down, that is its trouble
+			continue
+		}
+		t, found := s.archiveTrouble(r)
+		if !found {
+			continue
+		}
+		if latest := r.Archive.Latest(); latest.IsZero() {
+			t.Evidence = append(t.Evidence, "it cannot be restored to any point in time")
+		} else if t.State == "stalled" {
+			t.Evidence = append(t.Evidence, "the latest time that can be restored is "+stamp(latest))
+		}
+		s.add(t)
+	}
+}
+
+func (s *search) archiveTrouble(r *api.VolumeRecord) (t api.Trouble, found bool) {
+	a, name := r.Archive, r.Name()
+	t = api.Trouble{Kind: api.TroubleArchive, App: r.App, Object: name,
+		Next: []string{command(r.App, "resources", "backup", name, "--base")}}
+	switch {
+	case a.Stalled != nil && s.Now.Sub(a.Stalled.Since) >= stallGrace:
+		t.State, t.Summary, t.Since, t.Urgent = "stalled", "the WAL of "+name+" is not archived", a.Stalled.Since, true
+		t.Evidence, t.Next = []string{a.Stalled.Message}, []string{command(r.App, "resources", "info", name)}
+		if a.Held > 0 {
+			t.Evidence = append(t.Evidence,
+				fmt.Sprintf("it keeps up to %s of WAL on its own disk meanwhile; after that there is a gap", a.Held))
+		}
+		t.Advice = "The rack keeps trying. To do without restores to a point in time, set the option history: 0."
+	case a.BaseFailed != nil:
+		t.State, t.Summary, t.Since = "failed", "the last base backup of "+name+" has failed", a.BaseFailed.Since
+		t.Evidence, t.Urgent = []string{a.BaseFailed.Message}, a.Latest().IsZero()
+	case a.Base != nil && a.Base.Message != "":
+		t.State, t.Since, t.Urgent = string(a.Base.Status), a.Base.Ended, a.Base.Status == api.BackupDamaged
+		t.Summary = fmt.Sprintf("the last base backup of %s is %s", name, a.Base.Status)
+		t.Evidence = []string{fmt.Sprintf("base backup %s: %s", a.Base.ID, a.Base.Message)}
+	default:
+		return t, false
+	}
+	return t, true
+}

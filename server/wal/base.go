@@ -1,0 +1,118 @@
+package wal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+
+	"slipway/api"
+)
+
+const baseScript = `export PGPASSWORD="$POSTGRES_PASSWORD" PGHOST="${PGHOST:-127.0.0.1}" PGUSER="$POSTGRES_USER"
+export PGOPTIONS='-c client_min_messages=warning -c statement_timeout=0 -c wal_sender_timeout=10min'
+exec pg_basebackup --format=tar --pgdata=- --wal-method=none --checkpoint=fast --no-manifest --no-password`
+
+// flavourScript writes what two servers must have in common to use the same files: the major version, and the system,
+// because its C library sorts the text in indexes.
+const flavourScript = `version=$(postgres -V) || exit
+version=${version#*) } ID= VERSION_CODENAME=
+test ! -r /etc/os-release || . /etc/os-release
+echo "${version%%[!0-9]*} $ID $VERSION_CODENAME"`
+
+var flavourWord = regexp.MustCompile(`[a-z0-9]{1,20}`)
+
+func flavourOf(ctx context.Context, db database) (string, error) {
+	var out strings.Builder
+	if err := db.shell(ctx, flavourScript, nil, &out); err != nil {
+		return "", fmt.Errorf("ask for the version of Postgres: %w", err)
+	}
+	words := flavourWord.FindAllString(out.String(), 3)
+	if len(words) == 0 {
+		return "", errors.New("postgres -V does not say its version")
+	}
+	return strings.Join(words, "_"), nil
+}
+
+func marker(id api.BackupID) string { return "slipway " + string(id) }
+
+// createBase makes a base backup, and a marker after it. It counts when the vault has the WAL up to that marker.
+func (s *stream) createBase(ctx context.Context, id api.BackupID, days int) (b *base, err error) {
+	b = &base{id: id, timeline: s.timeline, segment: s.segment, days: days}
+	if b.flavour, err = flavourOf(ctx, s.db); err != nil {
+		return nil, err
+	}
+	before, err := present(ctx, s.db)
+	if err != nil {
+		return nil, err
+	}
+	b.start = before.at - before.at%s.segment
+	if b.size, err = s.copyFiles(ctx, s.archive.folder+"/"+s.history+"/"+b.name(baseData)); err != nil {
+		return nil, err
+	}
+	after, err := s.mark(ctx, marker(id))
+	if err != nil {
+		return nil, err
+	}
+	b.end, b.ended = after.at, after.through
+	return b, s.archive.put(ctx, s.history, b.name(b.info()), nil)
+}
+
+// copyFiles stores the files of the server under a name, and returns their size.
+func (s *stream) copyFiles(ctx context.Context, name string) (api.Bytes, error) {
+	room, err := s.archive.room()
+	if err != nil {
+		return 0, err
+	}
+	files := &meter{limit: 1 << 62}
+	err = pipe(func(w io.Writer) error {
+		z, err := zstd.NewWriter(&meter{w: w, limit: room / 2}, zstd.WithEncoderLevel(zstd.SpeedFastest))
+		if err != nil {
+			return err
+		}
+		files.w = z
+		return cmp.Or(s.db.shell(ctx, baseScript, nil, files), z.Close())
+	}, func(r io.Reader) error {
+		_, err := s.archive.vault.Put(ctx, name, r)
+		return err
+	})
+	return files.n, err
+}
+
+// meter counts the bytes that are written through it, up to a limit.
+type meter struct {
+	w        io.Writer
+	n, limit api.Bytes
+}
+
+// Write implements io.Writer.
+func (m *meter) Write(p []byte) (int, error) {
+	if m.n += api.Bytes(len(p)); m.n > m.limit {
+		return 0, api.Errorf(api.CodeExhausted,
+			"a base backup may take half of what is free on the disk of the leader, which is %s; free space there",
+			m.limit/api.MiB*api.MiB)
+	}
+	return m.w.Write(p)
+}
+
+// pipe lets read have what write writes, and returns when both have ended. The error is that of the first to fail.
+func pipe(write func(io.Writer) error, read func(io.Reader) error) error {
+	r, w := io.Pipe()
+	first := make(chan error, 2)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		err := write(w)
+		first <- err
+		w.CloseWithError(err)
+	}()
+	first <- read(r)
+	r.Close()
+	<-done
+	return cmp.Or(<-first, <-first)
+}

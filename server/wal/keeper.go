@@ -1,0 +1,193 @@
+package wal
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// wish is what the state asks of the archive of a database.
+type wish struct {
+	deployed bool // the manifest has the database
+	days     int
+	schedule string
+	primary  api.ProcessID
+	marking  api.DeploymentID // waits for a restore point
+}
+
+// signal wakes a loop.
+type signal chan struct{}
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// wait waits for the signal, at most for a time.
+func (s signal) wait(ctx context.Context, limit time.Duration) {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-s:
+	case <-timer.C:
+	}
+}
+
+// keeper keeps the archive of one database. It has three loops: follow, runChores and runMarks.
+type keeper struct {
+	*Runner
+	id      api.VolumeID
+	key     api.ServiceKey
+	archive archive
+	log     *slog.Logger
+	stop    func()
+
+	wakeFollow, wakeChores, wakeMarks signal
+	// asked takes requests for a base backup, until ended is closed.
+	asked  chan chan<- baseAnswer
+	ended  chan struct{}
+	noting sync.Mutex // so that no summary replaces a newer one
+
+	mu     sync.Mutex
+	wish   wish
+	stream *stream // nil unless one follows the database
+	// connected is the process that follow works with, and disconnect ends that.
+	connected  api.ProcessID
+	disconnect func()
+	// said has what the vault does not say: Held, Stalled, BaseFailed, Unsupported, and the Message of Base.
+	said api.Archive
+}
+
+func newKeeper(r *Runner, record *api.VolumeRecord, stop func()) *keeper {
+	k := &keeper{
+		Runner: r, id: record.ID, key: record.Key(), archive: archiveOf(r.cfg.Vault, record.ID), stop: stop,
+		log:        r.cfg.Log.With("app", record.App, "resource", record.Name()),
+		wakeFollow: make(signal, 1), wakeChores: make(signal, 1), wakeMarks: make(signal, 1),
+		asked: make(chan chan<- baseAnswer), ended: make(chan struct{}),
+	}
+	if record.Archive != nil {
+		k.said = *record.Archive
+	}
+	return k
+}
+
+func wishOf(v *state.View, record *api.VolumeRecord) (w wish) {
+	a, ok := v.App(record.App)
+	if !ok {
+		return w
+	}
+	if spec, ok := v.Spec(v.TargetRelease(a), record.Service); ok {
+		w.deployed, w.days, w.schedule = true, spec.HistoryDays(), spec.BackupSchedule
+	}
+	if p := v.Primary(record.Key()); p != nil && max(1, p.Generation) == record.Current.Number {
+		w.primary = p.ID
+	}
+	if d, ok := v.Deployment(a.Deployment); ok && d.Status == api.DeployRunning && !d.Marking.IsZero() && !d.Hooked &&
+		slices.ContainsFunc(v.Unmarked(d), func(r *api.VolumeRecord) bool { return r.ID == record.ID }) {
+		w.marking = d.ID
+	}
+	return w
+}
+
+// see takes in the state. A database that shuts down keeps its connection, because it still sends its last WAL.
+func (k *keeper) see(v *state.View, record *api.VolumeRecord) {
+	w := wishOf(v, record)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.connected != "" {
+		p, ok := v.Process(k.connected)
+		if !ok || !p.Live() || w.primary != "" && w.primary != p.ID || w.deployed && w.days == 0 {
+			k.disconnect()
+		}
+	}
+	if w.primary != k.wish.primary || w.days != k.wish.days {
+		k.wakeFollow.send()
+	}
+	if w.days != k.wish.days || w.schedule != k.wish.schedule {
+		k.wakeChores.send()
+	}
+	if w.marking != k.wish.marking {
+		k.wakeMarks.send()
+	}
+	k.wish = w
+}
+
+// with changes or reads what the mutex guards.
+func (k *keeper) with(use func()) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	use()
+}
+
+func (k *keeper) wanted() (w wish) {
+	k.with(func() { w = k.wish })
+	return w
+}
+
+func (k *keeper) live() (s *stream) {
+	k.with(func() { s = k.stream })
+	return s
+}
+
+// complete adds to a summary what the vault does not say.
+func (k *keeper) complete(a *api.Archive) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	a.Held, a.Stalled, a.BaseFailed, a.Unsupported = k.said.Held, k.said.Stalled, k.said.BaseFailed, k.said.Unsupported
+	if a.Base != nil && k.said.Base != nil && k.said.Base.ID == a.Base.ID && a.Base.Status != api.BackupProved {
+		a.Base.Message = k.said.Base.Message
+	}
+}
+
+// note records the summary of the archive in the state, if it has changed. gap is that of state.NoteArchive.
+func (k *keeper) note(ctx context.Context, gap string) {
+	k.noting.Lock()
+	defer k.noting.Unlock()
+	record, ok := k.cfg.Store.View().Volume(k.key.App, k.id)
+	if !ok {
+		return
+	}
+	old := api.Archive{}
+	if record.Archive != nil {
+		old = *record.Archive
+	}
+	a := old
+	files, err := k.archive.vault.List(ctx, k.archive.folder)
+	if err == nil {
+		a = summarise(k.archive.folder, files)
+		a.Marks, a.Replaced, a.Through = old.Marks, old.Replaced, later(a.Through, old.Through)
+	} else if a.Base != nil {
+		a.Base = new(*a.Base)
+	}
+	if k.complete(&a); gap != "" || !reflect.DeepEqual(a, old) {
+		a.Marks = nil
+		err = errors.Join(err, k.propose(ctx, state.NoteArchive{App: k.key.App, Volume: k.id, Archive: a, Gap: gap}))
+	}
+	if err != nil && ctx.Err() == nil {
+		k.log.Warn("archive not recorded", "err", err)
+	}
+}
+
+// setback returns a setback with the message of an error, which continues an earlier one; nil for no error.
+func setback(old *api.Setback, since time.Time, err error) *api.Setback {
+	const messageMax = 600
+	if err == nil {
+		return nil
+	}
+	if old != nil {
+		since = old.Since
+	}
+	text := strings.Join(strings.Fields(err.Error()), " ")
+	return &api.Setback{Since: since.UTC(), Message: strings.ToValidUTF8(text[:min(len(text), messageMax)], "")}
+}

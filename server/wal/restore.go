@@ -1,0 +1,119 @@
+package wal
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// catchUpMax is how long a question about an archive waits for the newest WAL.
+const catchUpMax = 10 * time.Second
+
+// catchUp lets the vault have all that a database has committed by now, if it runs.
+func (r *Runner) catchUp(ctx context.Context, id api.VolumeID) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpMax)
+	defer cancel()
+	if k := r.keeper(id); k != nil {
+		if s := k.live(); s != nil {
+			_ = s.catchUp(ctx) // without it the window ends earlier, which the answer shows
+		}
+	}
+}
+
+// Describe returns the archive of a database as it is now.
+func (r *Runner) Describe(ctx context.Context, record *api.VolumeRecord) (api.Archive, error) {
+	r.catchUp(ctx, record.ID)
+	a := archiveOf(r.cfg.Vault, record.ID)
+	files, err := a.vault.List(ctx, a.folder)
+	if err != nil {
+		return api.Archive{}, err
+	}
+	now := summarise(a.folder, files)
+	if k := r.keeper(record.ID); k != nil {
+		k.complete(&now)
+	}
+	if old := record.Archive; old != nil {
+		now.Marks, now.Replaced, now.Through = old.Marks, old.Replaced, later(now.Through, old.Through)
+	}
+	return now, nil
+}
+
+// Find returns the point of a moment of a database, which need not run. A release is given by its ID. It looks at the
+// vault, so it also finds what is newer than the state. For the latest moment, see Point.Short.
+func (r *Runner) Find(ctx context.Context, record *api.VolumeRecord, m api.When) (p api.Point, err error) {
+	if now := r.cfg.Now(); m.At.After(now) {
+		return p, api.Errorf(api.CodeInvalid, "%s is in the future; it is now %s", api.FormatMoment(m.At),
+			api.FormatMoment(now.Truncate(time.Second)))
+	}
+	r.catchUp(ctx, record.ID)
+	c, err := archiveOf(r.cfg.Vault, record.ID).read(ctx)
+	known := api.Archive{}
+	if record.Archive != nil {
+		known = *record.Archive
+	}
+	switch {
+	case err != nil:
+	case m.BeforeRelease != "":
+		p, err = c.beforeRelease(r.cfg.Store.View(), record.App, known.Marks, api.ReleaseID(m.BeforeRelease))
+	case m.At.IsZero():
+		p, err = c.latest(known.Through)
+	default:
+		p, err = c.at(m.At)
+	}
+	p.Volume = record.ID
+	return p, err
+}
+
+// beforeRelease returns the point before the first deployment of a release: its restore point, or else when it began.
+func (c catalog) beforeRelease(v *state.View, app api.AppName, marks []api.Mark, id api.ReleaseID) (api.Point, error) {
+	var first *api.Deployment
+	for d := range v.Deployments(app) { // newest first
+		if d.Release == id {
+			first = d
+		}
+	}
+	i := slices.IndexFunc(marks, func(m api.Mark) bool { return m.Release == id })
+	switch {
+	case i >= 0 && (first == nil || marks[i].Deployment == first.ID || marks[i].At.Before(first.Created)):
+		return c.marked(marks[i])
+	case first == nil:
+		return api.Point{}, api.Errorf(api.CodeNotFound, "the rack knows no deployment of release %s", id)
+	}
+	return c.at(first.Created)
+}
+
+// Load puts the data of a point into the data directory of a process of a Postgres resource, in which no server runs.
+// They get the password of that process, and are as a server leaves them that has shut down.
+func (r *Runner) Load(ctx context.Context, p api.Point, into *api.Process) error {
+	t, err := r.open(into)
+	if err != nil {
+		return err
+	}
+	defer r.reading(p.Volume)()
+	return archiveOf(r.cfg.Vault, p.Volume).load(ctx, p, t)
+}
+
+// CreateBase makes a base backup of a database and proves it. It goes on if ctx ends.
+func (r *Runner) CreateBase(ctx context.Context, record *api.VolumeRecord) (api.BaseBackup, error) {
+	k := r.keeper(record.ID)
+	if k == nil {
+		return api.BaseBackup{}, errNoStream
+	}
+	answer := make(chan baseAnswer, 1)
+	for ask := k.asked; ; ask = nil {
+		select {
+		case ask <- answer:
+		case a := <-answer:
+			return a.base, a.err
+		case <-k.ended:
+			return api.BaseBackup{}, errNoStream
+		case <-ctx.Done():
+			return api.BaseBackup{}, ctx.Err()
+		}
+	}
+}
+
+var errNoStream = api.Errorf(api.CodeConflict, "the rack does not get its WAL now")
