@@ -90,7 +90,9 @@ func (s *Server) term(ctx context.Context) error {
 		return rehearsals.Run(ctx, rehearsals.Config{Store: s.store, Agents: tunnels{s},
 			Secrets: control.NewSecrets(s.keyring), Rand: randomSeed, Now: time.Now, Log: s.cfg.Log})
 	})
-	group.Go(func() error { return s.archives.Run(ctx) })
+	if !s.cfg.NoArchives {
+		group.Go(func() error { return s.archives.Run(ctx) })
+	}
 	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
 		return certificates.RotateTickets(ctx,

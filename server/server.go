@@ -75,6 +75,8 @@ type Config struct {
 	KMSKey string
 	// AWSClient makes the calls to AWS, if the rack has an account there or a KMS key; nil uses one of the SDK.
 	AWSClient *http.Client
+	// NoArchives is for racks whose databases are simulated: the leader does not ask them for their WAL.
+	NoArchives bool
 	Log       *slog.Logger
 	// Listen opens the listeners for clients, agents and the registry; nil listens on TCP.
 	Listen func(addr string) (net.Listener, error)

@@ -113,7 +113,6 @@ func core(s api.ServiceSpec) api.ServiceSpec {
 	s.Domains, s.Sticky, s.Timeout, s.Redirect, s.Whitelist = nil, false, 0, false, nil
 	s.Hooks, s.Backups, s.Platforms, s.Certificate, s.CertificateLife, s.Balancers = nil, 0, "", "", 0, nil
 	s.Redirects, s.HTTP, s.Canary, s.Watch, s.Overlap, s.Rehearse = nil, nil, nil, 0, false, false
-	s.Redirects, s.HTTP, s.Canary, s.Watch, s.Overlap = nil, nil, nil, 0, false
 	s.BackupSchedule, s.History = "", 0
 	s.Minimum, s.Maximum, s.Scale.Count, s.Scale.Min, s.Scale.Max = 0, 0, 0, 0, 0
 	s.Scale.Targets = nil
