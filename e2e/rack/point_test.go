@@ -148,7 +148,9 @@ func TestAMigrationIsUndone(t *testing.T) {
 	a.has("copy", "2 3")
 
 	// A restart continues the history. Turning it off restarts nothing, and drops the slot.
-	a.Must("restart", "resource-database", "-a", a.app)
+	stopped := string(a.copyOf(a.app, "resource-database").ID)
+	a.Must("ps", "stop", stopped, "-a", a.app)
+	a.replacedAll(a.app, []string{stopped})
 	a.sql("database", "INSERT INTO orders VALUES (5)")
 	written := time.Now()
 	a.Await("the last row in the window", time.Minute, func() (string, bool) {

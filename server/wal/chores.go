@@ -52,7 +52,7 @@ func (k *keeper) runChores(ctx context.Context) {
 		case <-timer.C:
 		}
 		wait, err := c.work(ctx)
-		if err != nil && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil && !errors.Is(err, errStreamEnded) {
 			k.log.Warn("archive not kept up", "err", err)
 		}
 		k.note(ctx, "")

@@ -46,12 +46,12 @@ func database(t *testing.T, spec api.ServiceSpec) (*state.State, func(at time.Ti
 // backup is made again after an hour, up to triesMax times.
 func TestNights(t *testing.T) {
 	st, apply := database(t, api.ServiceSpec{Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}})
-	first := nextTurn(key, noon)
+	first := NextTurn(key, "", noon)
 	if early := noon.Add(13 * time.Hour); first.Before(early) || !first.Before(early.Add(turns*turn)) {
 		t.Fatalf("the first night is at %s", first)
 	}
-	if first.Sub(nextTurn(key, first)) != -24*time.Hour {
-		t.Errorf("after %s comes %s", first, nextTurn(key, first))
+	if first.Sub(NextTurn(key, "", first)) != -24*time.Hour {
+		t.Errorf("after %s comes %s", first, NextTurn(key, "", first))
 	}
 	look := func(at time.Time, ch state.Changes) ([]state.Command, time.Time) {
 		return Step(st.View(), ch, steps.Input{Now: at, IDs: api.NewIDs(uint64(at.Unix()))})
