@@ -38,7 +38,8 @@ func (s *Server) findArchived(ctx context.Context, app, name string) (db archive
 		return db, cmp.Or[error](err, api.Errorf(api.CodeNotFound,
 			"%s has never started, so it has no archive; see: slipway resources -a %s", name, app))
 	}
-	if db.record = records[0]; db.record.Resource != "postgres" && db.record.Resource != "postgis" || s.cfg.Archives == nil {
+	db.record = records[0]
+	if db.record.Resource != "postgres" && db.record.Resource != "postgis" || s.cfg.Archives == nil {
 		return db, api.Errorf(api.CodeInvalid,
 			"%s is a %s, and only Postgres can be restored to a point in time; see: slipway resources backups -a %s", name,
 			db.record.Resource, app)

@@ -82,7 +82,7 @@ func (b *base) info() string {
 		uint64(b.segment), b.days, b.flavour)
 }
 
-// parseCatalog reads the names of the files below a folder, which are sorted. It leaves out those that it does not know.
+// parseCatalog reads the names of the files below a folder, which are sorted. It leaves out unknown ones.
 func parseCatalog(folder string, files []vault.File) (c catalog) {
 	parts := map[*history]map[string][]vault.File{} // of base backups, by their IDs
 	for _, f := range files {

@@ -61,7 +61,8 @@ func (a archive) load(ctx context.Context, p api.Point, into target) error {
 	return cmp.Or[error](failed, api.Errorf(api.CodeNotFound, "a file that it needs has gone from the vault"))
 }
 
-// prove restores a base backup up to its marker, and checks its tables and indexes. The error says why it is not proved.
+// prove restores a base backup up to its marker, and checks its tables and indexes. The error explains any other
+// verdict than proved.
 func (a archive) prove(ctx context.Context, r reach, into target) (verdict, error) {
 	err := a.unpack(ctx, r.base, into)
 	if err == nil {

@@ -124,7 +124,7 @@ func (s *server) answers(query, want string) {
 
 func (s *server) await(query, want string) {
 	s.t.Helper()
-	for began := time.Now(); s.sql(query) != want; time.Sleep(50 * time.Millisecond) {
+	for began := time.Now(); s.sql(query) != want; time.Sleep(50 * time.Millisecond) { // polls
 		if time.Since(began) > time.Minute {
 			s.t.Fatalf("%s does not give %q", query, want)
 		}
@@ -141,8 +141,8 @@ func (s *server) standby() *server {
 
 // moment returns a time between what was committed and what will be.
 func moment() time.Time {
-	time.Sleep(5 * time.Millisecond)
-	defer time.Sleep(5 * time.Millisecond)
+	time.Sleep(5 * time.Millisecond)       // the archive counts milliseconds
+	defer time.Sleep(5 * time.Millisecond) // the archive counts milliseconds
 	return time.Now()
 }
 

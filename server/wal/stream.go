@@ -68,8 +68,8 @@ func openStream(ctx context.Context, a archive, db database, o origin) (s *strea
 	if s.settings, err = prepare(ctx, db); err != nil {
 		return nil, err
 	}
-	s.conn, err = db.connect(ctx, parameters(map[string]string{"replication": "true", "wal_sender_timeout": senderTimeout}))
-	if err != nil {
+	replication := map[string]string{"replication": "true", "wal_sender_timeout": senderTimeout}
+	if s.conn, err = db.connect(ctx, parameters(replication)); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryMax)
