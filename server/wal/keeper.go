@@ -90,7 +90,7 @@ func wishOf(v *state.View, record *api.VolumeRecord) (w wish) {
 	if spec, ok := v.Spec(v.TargetRelease(a), record.Service); ok {
 		w.deployed, w.days, w.schedule = true, spec.HistoryDays(), spec.BackupSchedule
 	}
-	if p := v.Primary(record.Key()); p != nil && max(1, p.Generation) == record.Current.Number {
+	if p := v.Primary(record.Key()); p != nil {
 		w.primary = p.ID
 	}
 	if d, ok := v.Deployment(a.Deployment); ok && d.Status == api.DeployRunning && !d.Marking.IsZero() && !d.Hooked &&

@@ -100,7 +100,9 @@ func TestFailovers(t *testing.T) {
 	lost, err := f.mark(t.Context(), "lost")
 	a.check(err)
 	first.stop("immediate")
-	a.fails(f.wait(), "")
+	if f.wait() == nil {
+		t.Error("the stream of a server that was killed has no error")
+	}
 
 	second.sql(insert(3))
 	next := a.follow(second)
@@ -179,6 +181,8 @@ func TestAFullVault(t *testing.T) {
 	a.faults.full.Store(true)
 	db.sql(insert(2) + bulk + "CHECKPOINT; CHECKPOINT;")
 	a.fails(f.wait(), "free space there")
+	_, err := a.try(db, origin{})
+	a.fails(err, "free space there")
 	a.faults.full.Store(false)
 	f = a.follow(db)
 	kept := moment()
@@ -187,7 +191,7 @@ func TestAFullVault(t *testing.T) {
 
 	db.sql(insert(3) + strings.Repeat(bulk, 4) + "CHECKPOINT; CHECKPOINT;")
 	gap := moment()
-	_, err := a.try(db, origin{})
+	_, err = a.try(db, origin{})
 	if _, broken := errors.AsType[brokenError](err); !broken {
 		t.Fatalf("the stream has ended with %v", err)
 	}

@@ -68,6 +68,9 @@ func openStream(ctx context.Context, a archive, db database, o origin) (s *strea
 	if s.settings, err = prepare(ctx, db); err != nil {
 		return nil, err
 	}
+	if _, err := a.room(); err != nil { // or a database that is idle would seem to be archived
+		return nil, err
+	}
 	replication := map[string]string{"replication": "true", "wal_sender_timeout": senderTimeout}
 	if s.conn, err = db.connect(ctx, parameters(replication)); err != nil {
 		return nil, err
