@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"slipway/agent/containers"
+	"slipway/agent/files"
 	"slipway/agent/fingerprint"
 	"slipway/api"
 	"slipway/api/machine"
@@ -101,6 +103,7 @@ type Agent struct {
 	id     api.NodeID
 	store  *store
 	engine *containers.Engine
+	files  *files.Node
 	now    func() time.Time
 	log    *slog.Logger
 
@@ -173,6 +176,7 @@ func New(cfg Config) (*Agent, error) {
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
 		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1),
 	}
+	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf})
 	a.meter = newMeter(cfg.Runtime, a.running)
 	if cfg.Metrics != nil {
 		if err := a.register(cfg.Metrics); err != nil {
@@ -199,6 +203,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	if err := a.adopt(ctx); err != nil {
 		return err
 	}
+	a.endFileJobs()
 	var wg sync.WaitGroup
 	if a.cfg.Disks.Fullest != nil {
 		a.measureDisk() // for the first heartbeat

@@ -11,6 +11,7 @@ import (
 	"slipway/agent/logs"
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/filetree"
 	"slipway/internal/history"
 	"slipway/runtime"
 )
@@ -107,6 +108,9 @@ const kindVolumes = "volumes"
 
 // serve handles one stream until it ends.
 func (a *Agent) serve(ctx context.Context, open *pb.Open, stream FrameStream) error {
+	if open.Kind == filetree.StreamKind {
+		return a.files.Serve(ctx, open, stream)
+	}
 	if open.Kind != kindVolumes {
 		return a.cfg.Streams.Serve(ctx, open, stream)
 	}

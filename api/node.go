@@ -130,6 +130,19 @@ type NodeInfo struct {
 type DrainPlan struct {
 	Node  NodeID      `json:"node"`
 	Moves []DrainMove `json:"moves"`
+	// Volumes says what happens to the data in use on the node, also to those without a process.
+	Volumes []DrainVolume `json:"volumes,omitempty"`
+}
+
+// DrainVolume is the volumes of one record, on a node that would drain.
+type DrainVolume struct {
+	App    AppName  `json:"app"`
+	Volume VolumeID `json:"volume"`
+	// To is the node that they would move to. Stays means that they cannot move now. Reason says why, or why the last move
+	// failed.
+	To     NodeID `json:"to,omitempty"`
+	Stays  bool   `json:"stays,omitempty"`
+	Reason string `json:"reason,omitempty"`
 }
 
 // DrainMove is one process that a drain would end.
@@ -149,6 +162,6 @@ type DrainMove struct {
 	// Expected is the estimated downtime of the service, from how long its last start took and how long it may take to
 	// stop; 0 if there is none, or if it is unknown.
 	Expected time.Duration `json:"expected,omitempty"`
-	// Stays means that it keeps running on the node, because its volumes are there. The drain does not wait for it.
+	// Stays means that it keeps running on the node, because its volumes cannot leave. The drain does not wait for it.
 	Stays bool `json:"stays,omitempty"`
 }

@@ -89,8 +89,8 @@ type ServiceSpec struct {
 	Hooks []Hook `json:"hooks,omitempty" since:"3"`
 	// Rehearse gives each deployment of a new build a rehearsal.
 	Rehearse bool `json:"rehearse,omitzero" since:"12"`
-	// Backups is how many backups of a resource are kept; 0 means BackupsDefault, and a negative number turns backups
-	// off.
+	// Backups is how many backups of a resource, or of the volumes of a service, are kept; 0 means BackupsDefault, and a
+	// negative number turns backups off.
 	Backups int `json:"backups,omitempty" since:"4"`
 	// BackupSchedule is when backups begin, as a schedule of cron in UTC; "" is once a night.
 	BackupSchedule string `json:"backup_schedule,omitzero" since:"12"`

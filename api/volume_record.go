@@ -29,6 +29,12 @@ type VolumeRecord struct {
 	Restore *Restore `json:"restore,omitempty"`
 	// Archive is what the vault has of a Postgres database; nil for nothing.
 	Archive *Archive `json:"archive,omitempty"`
+	// Move is the last move; nil for none.
+	Move *VolumeMove `json:"move,omitempty" since:"12"`
+	// Backups are those of the volumes of a service, newest first; a database has others. BackedUp is when the last one
+	// began, also if it was deleted since.
+	Backups  []VolumeBackup `json:"backups,omitempty" since:"12"`
+	BackedUp time.Time      `json:"backed_up,omitzero" since:"12"`
 	// Generations is the highest number that a generation has had.
 	Generations int32 `json:"generations"`
 }
@@ -55,10 +61,13 @@ func (r *VolumeRecord) All() []Generation {
 	if r.Restoring() {
 		all = append(all, r.Restore.Into)
 	}
+	if r.Moving() {
+		all = append(all, r.Move.Into)
+	}
 	return slices.DeleteFunc(all, func(g Generation) bool { return g.Node == "" })
 }
 
-// Pinned reports whether the copies of a service cannot move to another node, because their volumes cannot.
+// Pinned reports whether the copies of a service run only on the node that has their volumes.
 func (s *ServiceSpec) Pinned() bool {
 	return !s.Agent && slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Kept() })
 }
@@ -88,6 +97,8 @@ type Generation struct {
 	// into it failed.
 	Until      time.Time `json:"until,omitzero"`
 	Unfinished bool      `json:"unfinished,omitempty"`
+	// Moved means that a move replaced it, so the next generation began with all its data.
+	Moved bool `json:"moved,omitempty" since:"12"`
 }
 
 // Source returns the words for what a generation was filled from; "" if it began empty.
@@ -124,6 +135,8 @@ type Restore struct {
 	Message string     `json:"message,omitempty"`
 	Author  string     `json:"author,omitempty"`
 	Ended   time.Time  `json:"ended,omitzero"`
+	// Files is set if the backup is of the volumes of a service. No process fills the generation then.
+	Files *FileRestore `json:"files,omitempty" since:"12"`
 	// Point is set if the data come from an archive. Backup is then its base backup.
 	Point *Point `json:"point,omitempty"`
 }
@@ -173,6 +186,8 @@ type VolumeStatus struct {
 	Loss  *Loss `json:"loss,omitempty"`
 	// Waiting says why the restore in progress has no node.
 	Waiting string `json:"waiting,omitempty"`
+	// Idle means that no copy should run on the volumes now, so there is none to wait for.
+	Idle bool `json:"idle,omitempty"`
 }
 
 // Loss says why the data of a volume cannot be used, and how to go on without them.

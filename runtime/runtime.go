@@ -17,6 +17,16 @@ type Runtime interface {
 	Watcher
 	Attacher
 	Meter
+	Freezer
+}
+
+// Freezer stops all processes of a container for a moment, without their knowledge.
+type Freezer interface {
+	// Freeze returns when they have stopped, or CodeNotFound if the container does not run. They go on when thaw is
+	// called, which must happen once, and also when the caller dies, or after limit.
+	Freeze(ctx context.Context, id api.ProcessID, limit time.Duration) (thaw func() error, err error)
+	// Thaw lets them go on, whoever has frozen them. It is no error if they are not frozen, or do not exist.
+	Thaw(id api.ProcessID) error
 }
 
 // Images pulls and stores images. A ref is "host/repository@sha256:…" and always has a digest. The host api.RackHost

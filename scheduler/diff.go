@@ -148,6 +148,7 @@ func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *r
 	}
 	if keepsData(spec) {
 		q.volumeNode = volumeNode(s, d.svc.Key)
+		q.returns = returns(s, d.svc.Key, q.volumeNode)
 	}
 	return q
 }

@@ -43,13 +43,17 @@ func (r *run) numbered(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reas
 func (r *run) number(
 	d *diff, spec *api.ServiceSpec, release api.ReleaseID, slot int, home api.NodeID, waiting *reasons,
 ) {
+	if why := paused(r.state, d.svc.Key, spec, slot); why != "" {
+		waiting.hold(1, "%s", why)
+		return
+	}
 	h := d.historyOf(release, slot)
 	if at := retryAt(h); r.in.Now.Before(at) {
 		r.holdBack(slot, at, h, waiting)
 		return
 	}
 	q := d.request(r.state, spec, release)
-	q.volumeNode = home
+	q.volumeNode, q.returns = home, returns(r.state, d.svc.Key, home)
 	nodes := newSearch(r.cluster, r.cluster.shapeOf(r.state, spec, q.ask), q)
 	defer nodes.done()
 	i, grant, ok := nodes.next(slot)

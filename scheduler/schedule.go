@@ -158,6 +158,10 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 	if missing <= 0 {
 		return
 	}
+	if why := paused(r.state, d.svc.Key, spec, 1); why != "" {
+		waiting.hold(missing, "%s", why)
+		return
+	}
 	var nodes *search
 	for slot := range freeSlots(running, w.Count) {
 		h := d.historyOf(w.Release, slot)
@@ -238,6 +242,10 @@ func (r *run) pending(p *api.Process) {
 			q.spec.Affinities = []api.Affinity{{Attribute: "node.id", Operator: "=", Value: string(node), Weight: 100}}
 		}
 	} else if spec, ok := r.state.Spec(p.Release, p.Service); ok {
+		if why := paused(r.state, p.Key(), spec, api.LentSlot); why != "" && spec.LendsVolumes() {
+			r.plan.Pending[p.ID] = why
+			return
+		}
 		one := *spec
 		one.HostPorts = nil // only copies of the service get its ports
 		q.spec = &one

@@ -17,6 +17,8 @@ type request struct {
 	own, others, failed []api.NodeID
 	// volumeNode is the only node where the copy can run, because its data is there; "" for any.
 	volumeNode api.NodeID
+	// returns means that volumeNode may be cordoned or draining.
+	returns bool
 	// barred returns why a node cannot take this copy, for reasons that are not in its shape. It can be nil.
 	barred func(api.NodeID) string
 }
@@ -323,7 +325,8 @@ func (s *search) reconsider(i int32) {
 // nextOnVolumeNode returns the node that has the data.
 func (s *search) nextOnVolumeNode(salt int) (int32, *api.Grant, bool) {
 	i, ok := s.c.index[s.q.volumeNode]
-	if !ok || !s.sh.suitsButForDisk(i) || s.hosts && s.c.marks[i].own > 0 || s.isBarred(i) {
+	if !ok || !s.sh.suitsButForDisk(i) && (!s.q.returns || !s.suitsButForDrain(i)) ||
+		s.hosts && s.c.marks[i].own > 0 || s.isBarred(i) {
 		return 0, nil, false
 	}
 	s.mark(i)

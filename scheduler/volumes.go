@@ -56,3 +56,31 @@ func separate(s State, p *api.Process, q *request) (home api.NodeID) {
 	q.spec.Affinities = append(slices.Clip(q.spec.Affinities), near)
 	return home
 }
+
+// paused returns why no process may start on the volumes of a service now; "" if one may.
+func paused(s State, k api.ServiceKey, spec *api.ServiceSpec, slot int) string {
+	if !keepsData(spec) {
+		return ""
+	}
+	for _, r := range s.RecordedVolumes(k) {
+		if why := r.Paused(); why != "" && (!spec.Stateful() || r.Slot == slot) {
+			return why
+		}
+	}
+	return ""
+}
+
+// returns reports whether copies may start on the node of their volumes although it is cordoned or drains.
+func returns(s State, k api.ServiceKey, node api.NodeID) bool {
+	return node != "" && slices.ContainsFunc(s.RecordedVolumes(k),
+		func(r *api.VolumeRecord) bool { return r.Current.Node == node && r.Returns() })
+}
+
+// suitsButForDrain reports whether a node that is cordoned or drains could take a copy otherwise.
+func (s *search) suitsButForDrain(i int32) bool {
+	m := &s.c.table[i]
+	if m.status != draining && m.status != cordoned || s.sh.classResultOf(s.c, i).why != candidate {
+		return false
+	}
+	return short(m.free, s.sh.ask) == "" && !s.sh.lacksAddress(s.c, i) && s.sh.checkGrant(s.c, i) == refusal{}
+}

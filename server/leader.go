@@ -11,6 +11,7 @@ import (
 	"slipway/server/certificates"
 	"slipway/server/control"
 	"slipway/server/rehearsals"
+	"slipway/server/volumes"
 )
 
 const (
@@ -93,6 +94,10 @@ func (s *Server) term(ctx context.Context) error {
 	if !s.cfg.NoArchives {
 		group.Go(func() error { return s.archives.Run(ctx) })
 	}
+	group.Go(func() error {
+		return volumes.Run(ctx, volumes.Config{Store: s.store, Agents: tunnels{s}, Vault: s.vault, Rand: randomSeed,
+			Now: time.Now, Log: s.cfg.Log})
+	})
 	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
 		return certificates.RotateTickets(ctx,

@@ -30,7 +30,8 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 // allSteps returns the steps of a pass, in order. They all see the same snapshot: the others see in the next pass what
 // one step decides. The check for silent nodes comes before them.
 func (d *Decider) allSteps() []step {
-	return []step{d.moveCanaries, drain.Step, builds.Step, rollout.Step, timers.Step, backups.Step,
+	return []step{d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
+		backups.Step, backups.Volumes,
 		ingress.Step, d.schedule, rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }
 

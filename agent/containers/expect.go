@@ -108,6 +108,12 @@ func (c *Engine) Ready(a *api.Assignment) error {
 	return nil
 }
 
+// Uses reports whether a process gets a directory as a volume.
+func (c *Engine) Uses(a *api.Assignment, dir string) bool {
+	return (a.Run == nil || a.Spec.LendsVolumes()) &&
+		slices.ContainsFunc(a.Spec.Volumes, func(v api.Volume) bool { return v.Kept() && c.pathOf(a, v) == dir })
+}
+
 // pathOf returns the directory of a volume.
 func (c *Engine) pathOf(a *api.Assignment, v api.Volume) string {
 	return filepath.Join(c.volumeDir(a), filepath.Base(filepath.Clean("/"+v.Directory(cmp.Or(a.Slot, api.LentSlot)))))

@@ -69,3 +69,48 @@ func restoreRequest(app api.AppName, id api.BackupID, into api.ResourceName) *pb
 // WithoutGenerations reports whether an error means that volumes have no generations in this rack: it has an older
 // version, or its upgrade is not finished.
 func WithoutGenerations(err error) bool { return status.Code(err) == codes.Unimplemented }
+
+// MoveVolume starts to move the volumes of a service or resource to a node; "" is the best one. VolumeRecords shows the
+// result, see api.VolumeRecord.AwaitMove.
+func (c *Client) MoveVolume(
+	ctx context.Context, app api.AppName, id api.VolumeID, node string,
+) (api.VolumeRecord, error) {
+	return one[api.VolumeRecord](c.rpc.MoveVolume(ctx,
+		&pb.VolumeRequest{App: string(app), Volume: string(id), Node: node, RequestId: requestID()}))
+}
+
+// BackUpVolume starts a backup of the volumes of a service. VolumeRecords shows the result. before is "", or the backup
+// that is about to replace these data.
+func (c *Client) BackUpVolume(
+	ctx context.Context, app api.AppName, id api.VolumeID, before api.BackupID,
+) (api.VolumeBackup, error) {
+	return one[api.VolumeBackup](c.rpc.BackUpVolume(ctx,
+		&pb.VolumeRequest{App: string(app), Volume: string(id), Backup: string(before), RequestId: requestID()}))
+}
+
+// DeleteVolumeBackup deletes a backup of the volumes of a service.
+func (c *Client) DeleteVolumeBackup(ctx context.Context, app api.AppName, id api.VolumeID, backup api.BackupID) error {
+	_, err := c.rpc.DeleteVolumeBackup(ctx,
+		&pb.VolumeRequest{App: string(app), Volume: string(id), Backup: string(backup), RequestId: requestID()})
+	return pb.FromError(err)
+}
+
+// VolumeRestore says which backup of volumes to restore.
+type VolumeRestore struct {
+	// From is the app that has the backup; "" for the one that gets it. Volume is the record there.
+	From   api.AppName
+	Volume api.VolumeID
+	// Backup is "" for the newest one.
+	Backup api.BackupID
+	// Path is the only path to restore, as processes see it; "" for all.
+	Path string
+}
+
+// RestoreVolume starts to restore a backup into the volumes of the service that it is of, or of the service with that
+// name in another app, which need not have run. VolumeRecords shows the result, see api.VolumeRecord.AwaitRestore.
+func (c *Client) RestoreVolume(ctx context.Context, app api.AppName, r VolumeRestore) (api.VolumeRecord, error) {
+	return one[api.VolumeRecord](c.rpc.RestoreVolume(ctx, &pb.RestoreVolumeRequest{
+		App: string(app), From: string(r.From), Volume: string(r.Volume), Backup: string(r.Backup), Path: r.Path,
+		RequestId: requestID(),
+	}))
+}

@@ -43,6 +43,10 @@ const (
 	Control_ListVolumeRecords_FullMethodName          = "/slipway.v1.Control/ListVolumeRecords"
 	Control_GiveUpVolume_FullMethodName               = "/slipway.v1.Control/GiveUpVolume"
 	Control_RevertVolume_FullMethodName               = "/slipway.v1.Control/RevertVolume"
+	Control_MoveVolume_FullMethodName                 = "/slipway.v1.Control/MoveVolume"
+	Control_BackUpVolume_FullMethodName               = "/slipway.v1.Control/BackUpVolume"
+	Control_DeleteVolumeBackup_FullMethodName         = "/slipway.v1.Control/DeleteVolumeBackup"
+	Control_RestoreVolume_FullMethodName              = "/slipway.v1.Control/RestoreVolume"
 	Control_ListDeleted_FullMethodName                = "/slipway.v1.Control/ListDeleted"
 	Control_UndeleteApp_FullMethodName                = "/slipway.v1.Control/UndeleteApp"
 	Control_ListDomains_FullMethodName                = "/slipway.v1.Control/ListDomains"
@@ -174,6 +178,10 @@ type ControlClient interface {
 	ListVolumeRecords(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	GiveUpVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	RevertVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
+	MoveVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
+	BackUpVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
+	DeleteVolumeBackup(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Empty, error)
+	RestoreVolume(ctx context.Context, in *RestoreVolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDeleted(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
 	UndeleteApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDomains(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -516,6 +524,46 @@ func (c *controlClient) RevertVolume(ctx context.Context, in *VolumeRequest, opt
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_RevertVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) MoveVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_MoveVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) BackUpVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_BackUpVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) DeleteVolumeBackup(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_DeleteVolumeBackup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RestoreVolume(ctx context.Context, in *RestoreVolumeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_RestoreVolume_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1653,6 +1701,10 @@ type ControlServer interface {
 	ListVolumeRecords(context.Context, *AppRequest) (*Documents, error)
 	GiveUpVolume(context.Context, *VolumeRequest) (*Document, error)
 	RevertVolume(context.Context, *VolumeRequest) (*Document, error)
+	MoveVolume(context.Context, *VolumeRequest) (*Document, error)
+	BackUpVolume(context.Context, *VolumeRequest) (*Document, error)
+	DeleteVolumeBackup(context.Context, *VolumeRequest) (*Empty, error)
+	RestoreVolume(context.Context, *RestoreVolumeRequest) (*Document, error)
 	ListDeleted(context.Context, *ListAppsRequest) (*Documents, error)
 	UndeleteApp(context.Context, *AppRequest) (*Document, error)
 	ListDomains(context.Context, *AppRequest) (*Documents, error)
@@ -1865,6 +1917,18 @@ func (UnimplementedControlServer) GiveUpVolume(context.Context, *VolumeRequest) 
 }
 func (UnimplementedControlServer) RevertVolume(context.Context, *VolumeRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevertVolume not implemented")
+}
+func (UnimplementedControlServer) MoveVolume(context.Context, *VolumeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method MoveVolume not implemented")
+}
+func (UnimplementedControlServer) BackUpVolume(context.Context, *VolumeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method BackUpVolume not implemented")
+}
+func (UnimplementedControlServer) DeleteVolumeBackup(context.Context, *VolumeRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteVolumeBackup not implemented")
+}
+func (UnimplementedControlServer) RestoreVolume(context.Context, *RestoreVolumeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method RestoreVolume not implemented")
 }
 func (UnimplementedControlServer) ListDeleted(context.Context, *ListAppsRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeleted not implemented")
@@ -2515,6 +2579,78 @@ func _Control_RevertVolume_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).RevertVolume(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_MoveVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).MoveVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_MoveVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).MoveVolume(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_BackUpVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).BackUpVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_BackUpVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).BackUpVolume(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_DeleteVolumeBackup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).DeleteVolumeBackup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_DeleteVolumeBackup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).DeleteVolumeBackup(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RestoreVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestoreVolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RestoreVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RestoreVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RestoreVolume(ctx, req.(*RestoreVolumeRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -4404,6 +4540,22 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RevertVolume",
 			Handler:    _Control_RevertVolume_Handler,
+		},
+		{
+			MethodName: "MoveVolume",
+			Handler:    _Control_MoveVolume_Handler,
+		},
+		{
+			MethodName: "BackUpVolume",
+			Handler:    _Control_BackUpVolume_Handler,
+		},
+		{
+			MethodName: "DeleteVolumeBackup",
+			Handler:    _Control_DeleteVolumeBackup_Handler,
+		},
+		{
+			MethodName: "RestoreVolume",
+			Handler:    _Control_RestoreVolume_Handler,
 		},
 		{
 			MethodName: "ListDeleted",

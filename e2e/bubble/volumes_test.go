@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/api/client"
 )
 
 // volume returns the only record of the app shop.
@@ -109,28 +108,5 @@ func TestAServiceWaitsForItsDisk(t *testing.T) {
 		unmount()
 		r.must(r.GiveUpVolume(r.ctx, "shop", r.volume().ID))
 		r.readyOn(1)
-	})
-}
-
-// TestADrainLeavesWhatCannotMove: a database and a service with a volume keep their processes, and the node cannot be
-// removed under them.
-func TestADrainLeavesWhatCannotMove(t *testing.T) {
-	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		r.await("the cordon of n2, once it has joined", time.Minute, func() bool {
-			_, err := r.UpdateNode(r.ctx, "n2", client.NodeChange{Cordoned: new(true)})
-			return err == nil
-		})
-		succeeded(r, r.deploy("shop", "resources: {database: {type: postgres}}\n"+manifest(1, volume)))
-		r.must(r.UpdateNode(r.ctx, "n2", client.NodeChange{Cordoned: new(false)}))
-		before := r.processes("shop")
-		r.must(r.UpdateNode(r.ctx, "n1", client.NodeChange{Draining: new(true)}))
-		time.Sleep(5 * time.Minute) // virtual
-		after := r.processes("shop")
-		if len(after) != 2 || after[0].ID != before[0].ID || after[1].ID != before[1].ID || !after[0].Ready || !after[1].Ready {
-			t.Errorf("processes %+v, before the drain %+v", after, before)
-		}
-		if err := r.RemoveNode(r.ctx, "n1"); err == nil || !strings.Contains(err.Error(), "would be lost") {
-			t.Errorf("the removal: %v", err)
-		}
 	})
 }

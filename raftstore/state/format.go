@@ -65,6 +65,9 @@ func Later() map[uint32][]Command {
 			NoteArchive{}, MarkArchive{},
 			ReportDisk{}, RefuseTwin{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},
+			BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{},
+			BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{}, EndFileRestore{},
+			BeginMove{}, StartMove{}, PauseMove{}, EndMove{},
 		},
 	}
 	maps.Copy(later, upcoming())

@@ -128,7 +128,7 @@ func (c *change) placeCopy(g *placing, cp *api.Copy) string {
 	if _, exists := c.Process(cp.ID); exists {
 		return "exists already"
 	}
-	n, reason := c.takes(cp.Node, api.KindService, g.Ask, cp.Grant)
+	n, reason := c.takes(cp.Node, api.KindService, g.Ask, cp.Grant, g.kept && c.returns(g.Key, cp.Node))
 	if reason != "" {
 		return reason
 	}
@@ -160,7 +160,7 @@ func (c *change) assign(a *api.Assign) string {
 
 // placeProcess puts a process on a node that has room for it, or else returns the reason.
 func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) string {
-	n, reason := c.takes(node, p.Kind, p.Ask, grant)
+	n, reason := c.takes(node, p.Kind, p.Ask, grant, false)
 	if reason != "" {
 		return reason
 	}
@@ -174,15 +174,18 @@ func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) 
 	return ""
 }
 
-// takes returns the node if it has room for a process, or else the reason.
-func (c *change) takes(node api.NodeID, kind api.Kind, ask api.Amount, grant *api.Grant) (*api.Node, string) {
+// takes returns the node if it has room for a process, or else the reason. For one that returns, the node may be
+// cordoned or draining.
+func (c *change) takes(
+	node api.NodeID, kind api.Kind, ask api.Amount, grant *api.Grant, returns bool,
+) (*api.Node, string) {
 	n, ok := c.Node(node)
 	if !ok {
 		return nil, fmt.Sprintf("node %q is gone", node)
 	}
 	used := c.Used(node)
 	switch collision := used.Collides(grant); {
-	case !n.Eligible():
+	case !n.Eligible() && (!returns || n.Status != api.NodeReady):
 		return nil, fmt.Sprintf("node %q takes no new processes", node)
 	case c.planned > 0 && n.Changed > c.planned:
 		return nil, fmt.Sprintf("node %q has another pool, labels or attributes since", node)

@@ -78,6 +78,7 @@ type View struct {
 	timersDue     table.Table[string]          // not suspended, by due time
 	backupsOpen   table.Table[string]          // being made or tried again
 	restoresOpen  table.Table[string]          // volumes
+	volumesBusy   table.Table[string]          // whose files are being backed up, restored or moved
 	auditIndex    eventIndex
 	historyIndex  eventIndex
 	// subnetsFrom is where the search for a free subnet starts: all before it are taken.

@@ -73,6 +73,7 @@ func (c *change) saveVolume(r api.VolumeRecord) {
 	key := volumeKey(&r)
 	put(c, &c.volumes, key, &r)
 	set(c, &c.restoresOpen, r.Restoring(), key, key)
+	set(c, &c.volumesBusy, r.BackingUp() != nil || r.RestoringFiles() || r.Moving(), key, key)
 	c.changes.MarkService(r.Key())
 }
 
@@ -80,6 +81,7 @@ func (c *change) saveVolume(r api.VolumeRecord) {
 func (c *change) eraseVolume(r *api.VolumeRecord) {
 	drop(c, &c.volumes, volumeKey(r))
 	drop(c, &c.restoresOpen, volumeKey(r))
+	drop(c, &c.volumesBusy, volumeKey(r))
 	c.changes.MarkService(r.Key())
 }
 
@@ -235,6 +237,8 @@ func (c *change) placeOnVolumes(p *api.Process) (reason string) {
 	for _, r := range c.VolumesOf(p.Key()) {
 		switch {
 		case r.Slot != volumeSlot(spec, p.Slot):
+		case r.Current.Node == p.Node && r.Paused() != "":
+			return r.Paused()
 		case r.Current.Node == p.Node:
 			p.Generation = r.Current.Number
 			return ""
@@ -277,6 +281,9 @@ func (c *change) noteVolumes(before *api.ProcessStatus, p *api.Process) {
 		g.Missing, r.PerNode = time.Time{}, spec.Agent
 		if healthy || spec.Resource == "" {
 			g.Used = withVolumes(g.Used, spec, r.Slot)
+		}
+		if healthy && p.Kind == api.KindService {
+			c.noteResumed(&r)
 		}
 	}
 	c.saveVolume(r)

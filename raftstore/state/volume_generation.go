@@ -59,7 +59,7 @@ func (c *change) applyToVolumes(cmd Command) *api.Error {
 	case EndRestore:
 		return c.endRestore(cmd)
 	}
-	return c.applyToCertificates(cmd)
+	return c.applyToFiles(cmd)
 }
 
 // volume returns a copy of a record, which may be changed.
@@ -70,14 +70,22 @@ func (c *change) volume(app api.AppName, id api.VolumeID) (api.VolumeRecord, *ap
 	}
 	own := *r
 	own.Older = slices.Clone(r.Older)
+	own.Backups = slices.Clone(r.Backups)
+	if r.Move != nil {
+		own.Move = new(*r.Move)
+	}
 	if r.Restore != nil {
 		own.Restore = new(*r.Restore)
 	}
 	return own, nil
 }
 
-// idle returns an error while a restore of a volume is in progress.
+// idle returns an error while a restore or a move of a volume is in progress.
 func idle(r *api.VolumeRecord) *api.Error {
+	if r.Moving() {
+		return api.Errorf(api.CodeConflict, "%s is moving to node %s; wait for that: slipway volumes -a %s", r.Name(),
+			r.Move.Into.NodeName, r.App)
+	}
 	if !r.Restoring() {
 		return nil
 	}
@@ -92,7 +100,8 @@ func (c *change) nextGeneration(r *api.VolumeRecord, suffix string) api.Generati
 }
 
 // use puts a generation into use, and keeps the one before for a day. The copies on that one stop. Those that have
-// ended are removed, so that their failures do not delay the next copy.
+// failed are removed, so that they do not delay the next copy. Those that a move has stopped stay: the routers hold
+// requests for their successor.
 func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 	old := r.Current
 	for _, p := range slices.Collect(c.ProcessesOf(r.Key())) {
@@ -102,7 +111,7 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 		case old.Node != "" && p.Node != old.Node:
 		case p.Live():
 			c.retire(p, reason)
-		default:
+		case !old.Moved || p.Desired == api.DesiredRun:
 			c.eraseProcess(p)
 		}
 	}
@@ -110,7 +119,7 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 		old.Until = c.at.Add(api.KeptGeneration)
 		r.Older = slices.Insert(r.Older, 0, old)
 	}
-	g.Since, g.Until = c.at, time.Time{}
+	g.Since, g.Until, g.Moved = c.at, time.Time{}, false
 	r.Current = g
 	c.saveVolume(*r)
 }

@@ -55,14 +55,13 @@ func (v *View) wayBack(r *api.VolumeRecord) (command, backup string) {
 		return fmt.Sprintf("slipway resources restore %s -a %s", name, r.App),
 			"the last backup is from " + b.Created.UTC().Format("2006-01-02 15:04") + " UTC"
 	}
-	name := r.Name()
-	if len(v.VolumesOf(r.Key())) > 1 {
-		name = string(r.ID)
+	if command, made := v.filesBack(r); command != "" {
+		return command, "the last backup is from " + made.UTC().Format("2006-01-02 15:04") + " UTC"
 	}
 	if backup = "there is no backup"; !deployed {
 		backup = "it is not in the manifest any more"
 	}
-	return fmt.Sprintf("slipway volumes give-up %s -a %s", name, r.App), backup
+	return fmt.Sprintf("slipway volumes give-up %s -a %s", v.VolumeName(r), r.App), backup
 }
 
 // lastBackup returns the newest backup that can be restored, a proved one if there is any; nil for none. usual means

@@ -156,6 +156,7 @@ func (c *change) takeVolumes(app api.AppName) (all []*api.VolumeRecord) {
 		if r.Restoring() {
 			c.failRestore(&r, "the app was deleted")
 		}
+		c.interruptFiles(&r, "the app was deleted")
 		c.eraseVolume(&r)
 		all = append(all, &r)
 	}

@@ -103,7 +103,7 @@ func (w *question) lose(id api.NodeID, remove bool) (string, error) {
 	}
 	for p := range w.o.State.ProcessesOn(id) {
 		if spec, ok := w.o.Spec(p.Release, p.Service); ok && !remove && p.Kind == api.KindService && spec.Pinned() {
-			continue // a drain leaves it where its volumes are
+			continue // it follows its volumes, whose node the scheduler does not choose
 		}
 		w.o.end(p, state, api.DesiredStop, "its node goes")
 		if p.Kind == api.KindService {

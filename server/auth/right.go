@@ -157,6 +157,11 @@ func runRules() map[string]rule {
 		control + "GiveUpVolume":      deploy,
 		control + "RevertVolume":      deploy,
 
+		control + "MoveVolume":         deploy,
+		control + "BackUpVolume":       deploy,
+		control + "DeleteVolumeBackup": admin,
+		control + "RestoreVolume":      deploy, // and access to the app that has the backup, see there
+
 		control + "GetBackupStore":    admin,
 		control + "PutBackupStore":    admin,
 		control + "RemoveBackupStore": admin,

@@ -26,6 +26,9 @@ func (r *Runner) runRestores(ctx context.Context) {
 	for v := r.cfg.Store.View(); ; {
 		open := map[string]bool{}
 		for record := range v.Restores() {
+			if record.RestoringFiles() {
+				continue // package volumes does that
+			}
 			dir := record.Restore.Into.Directory
 			if open[dir] = true; !begun[dir] {
 				tasks.Go(func() { r.runRestore(ctx, record) })

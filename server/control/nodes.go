@@ -99,7 +99,7 @@ func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) (*pb.Empty, 
 	for p := range v.ProcessesOn(n.ID) {
 		if spec, ok := v.Spec(p.Release, p.Service); ok && p.Kind == api.KindService && spec.Pinned() {
 			return done(api.Errorf(api.CodeConflict,
-				"node %s runs %s, whose data cannot move and would be lost; see: slipway nodes info %s; if you accept that, stop its agent, and remove the node when it is down",
+				"node %s runs %s, whose data would be lost; move them with: slipway nodes drain %s; to lose them instead, stop its agent, and remove the node when it is down",
 				n.Name, p.Key(), n.ID))
 		}
 	}

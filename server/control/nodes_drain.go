@@ -1,11 +1,14 @@
 package control
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/raftstore/state"
 )
 
 // PlanDrain returns what a drain of a node would do to each process that the caller may see.
@@ -25,6 +28,7 @@ func (s *Server) PlanDrain(ctx context.Context, r *pb.NodeRequest) (*pb.Document
 		}
 	}
 	plan.Moves = visible
+	plan.Volumes = slices.DeleteFunc(plan.Volumes, func(d api.DrainVolume) bool { return !s.cfg.Callers.Visible(ctx, d.App) })
 	return document(plan, nil)
 }
 
@@ -43,7 +47,47 @@ func (q *Inspector) PlanDrain(node api.NodeID) (api.DrainPlan, error) {
 	for p := range q.View.ProcessesOn(node) {
 		plan.Moves = append(plan.Moves, d.move(p))
 	}
+	for _, r := range q.View.VolumesOn(node) {
+		if !r.PerNode {
+			plan.Volumes = append(plan.Volumes, d.volume(r))
+		}
+	}
 	return plan, nil
+}
+
+// volume returns what happens to the data of a record.
+func (d *drainPlanner) volume(r *api.VolumeRecord) api.DrainVolume {
+	out := api.DrainVolume{App: r.App, Volume: r.ID, Reason: d.View.Stuck(r)}
+	switch to, err := d.View.MoveTarget(r, ""); {
+	case r.Moving():
+		out.To = r.Move.Into.Node
+	case r.Restoring():
+		out.Reason = "a backup is being restored first"
+	case out.Reason == "" && err != nil:
+		out.Stays, out.Reason = true, err.Message
+	case err != nil || d.View.Format() < state.FormatVolumes:
+		out.Stays = true
+	default:
+		out.To = to
+	}
+	return out
+}
+
+// withVolumes records what happens to a copy that follows its volumes.
+func (d *drainPlanner) withVolumes(m *api.DrainMove, p *api.Process, spec *api.ServiceSpec) {
+	m.Stays, m.Reason = true, "its volume is on this node, so it keeps running here"
+	for _, r := range d.View.VolumesOf(p.Key()) {
+		if !slices.Contains(d.View.UsersOf(r), p) {
+			continue
+		}
+		data := d.volume(r)
+		if m.To, m.Stays = data.To, data.Stays; m.Stays {
+			m.Reason += "; " + data.Reason
+			return
+		}
+		m.Reason = cmp.Or(data.Reason, "its volume moves: it runs during the copy, and stops for the rest")
+		m.Downtime, m.Expected = true, stopTime(spec)+startTime(p)
+	}
 }
 
 // drainPlanner plans the drain of one node.
@@ -68,7 +112,7 @@ func (d *drainPlanner) move(p *api.Process) api.DrainMove {
 		m.Reason = "it runs once on every node, so it only stops here"
 		return m
 	case spec.Pinned():
-		m.Stays, m.Reason = true, "its volume is on this node, so it keeps running here"
+		d.withVolumes(&m, p, spec)
 		return m
 	}
 	w := d.effects[p.Key()]

@@ -40,14 +40,18 @@ func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.D
 	}
 	list := []api.VolumeStatus{}
 	for _, record := range v.Volumes(a.Name) {
-		one := api.VolumeStatus{VolumeRecord: *record, Loss: v.LossOf(record)}
+		one := api.VolumeStatus{VolumeRecord: *record, Loss: v.LossOf(record), Idle: isIdle(v, record)}
 		one.Older = slices.DeleteFunc(slices.Clone(one.Older), func(g api.Generation) bool { return v.Removed(g.Node) })
 		for p := range v.LiveOf(record.Key()) {
 			one.Ready = one.Ready ||
-				p.Ready && p.Node == record.Current.Node && max(1, p.Generation) == record.Current.Number
+				p.Ready && p.Node == record.Current.Node && max(1, p.Generation) == record.Current.Number &&
+					slices.Contains(v.UsersOf(record), p)
 			if record.Restoring() && p.ID == record.Restore.Process {
 				one.Waiting = p.Waiting
 			}
+		}
+		if record.RestoringFiles() && record.Restore.Files.Started.IsZero() {
+			_, one.Waiting = v.RestoreNode(record)
 		}
 		list = append(list, one)
 	}
@@ -100,6 +104,8 @@ func (w *whyBuilder) losses(records []*api.VolumeRecord) {
 	for _, r := range records {
 		if r.Restoring() {
 			w.add(r.Restore.Into.Created, string(r.Service), "%s is being restored", r.Restore.Source())
+		} else if r.Moving() {
+			w.add(r.Move.Into.Created, string(r.Service), "its volume is moving to node %s", r.Move.Into.NodeName)
 		} else if loss := w.view.LossOf(r); loss != nil {
 			w.add(loss.Since, string(r.Service), "%s", loss)
 		}

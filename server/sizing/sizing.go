@@ -139,6 +139,18 @@ func (s *trial) ended(p *api.Process) *api.Process {
 	return &gone
 }
 
+// RecordedVolumes implements scheduler.State. Volumes leave a draining node too, so their copies may go anywhere.
+func (s *trial) RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord {
+	records := s.View.RecordedVolumes(k)
+	for i, r := range records {
+		if slices.Contains(s.t.Without, r.Current.Node) && !r.PerNode {
+			records[i] = new(*r)
+			records[i].Current.Node = ""
+		}
+	}
+	return records
+}
+
 // Process implements scheduler.State.
 func (s *trial) Process(id api.ProcessID) (*api.Process, bool) {
 	p, ok := s.View.Process(id)

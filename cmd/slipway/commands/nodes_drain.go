@@ -29,9 +29,9 @@ func (s CLI) drainCommand() *cobra.Command {
 		Short: "Move the processes of a node to other nodes", Args: shell.Between(1, 1),
 		Long: "Move the processes of a node to other nodes. As in a deployment, deployment.minimum and maximum\n" +
 			"apply. The command first shows what happens to each process, and asks. One-offs and builds run to\n" +
-			"their end. Databases and services with volumes cannot move, and keep running. The command ends when\n" +
-			"all others have left; if you interrupt it, the drain continues. The node gets no new processes until\n" +
-			"you run: slipway nodes uncordon",
+			"their end. Databases and volumes are copied while they run, and pause for the rest; those that no\n" +
+			"other node has room for keep running. The command ends when all others have left; if you interrupt\n" +
+			"it, the drain continues. The node gets no new processes until you run: slipway nodes uncordon",
 		Example: "  slipway nodes drain n3\n  slipway nodes drain n3 --yes --no-wait --reason \"new disk\"",
 		Run: func(ctx context.Context, args []string) error {
 			return s.drain(ctx, args[0], yes, wait && !noWait)
@@ -60,14 +60,14 @@ func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
 		return err
 	}
 	n := info.Node
-	doc := drained{Node: n.ID, Drained: len(info.Processes) == 0}
+	doc := drained{Node: n.ID, Drained: len(info.Processes)+len(movable(info)) == 0}
 	if doc.Plan, err = rack.PlanDrain(ctx, string(n.ID)); err != nil {
 		return err
 	}
 	if err := s.printDrainPlan(ctx, rack, n, doc.Plan); err != nil {
 		return err
 	}
-	if !yes && !n.Draining && len(doc.Plan.Moves) > 0 {
+	if !yes && !n.Draining && len(doc.Plan.Moves)+len(doc.Plan.Volumes) > 0 {
 		if err := s.Confirm(ctx, fmt.Sprintf("Drain node %s?", n.Name)); err != nil {
 			return err
 		}
@@ -78,10 +78,10 @@ func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
 		return "", err
 	})
 	if err == nil && wait {
-		staying := stayingOf(doc.Plan)
-		if err = s.awaitDrained(ctx, rack, info, staying); err == nil {
-			doc.Drained = len(staying) == 0
-			s.sayDrained(info, staying, s.Now().Sub(began))
+		w := &drainWatch{s: s, rack: rack, info: info, plan: doc.Plan, printed: map[string]bool{}, changed: s.Now()}
+		if err = w.await(ctx); err == nil {
+			doc.Drained = len(stayingOf(w.plan))+len(movable(w.info)) == 0
+			s.sayDrained(w.info, w.plan, s.Now().Sub(began))
 		}
 	}
 	if err != nil {
@@ -101,10 +101,22 @@ func stayingOf(plan api.DrainPlan) map[api.ServiceKey]bool {
 	return staying
 }
 
+// movable returns the data on a node, without those that each node has for itself.
+func movable(info api.NodeInfo) []api.VolumeRecord {
+	return slices.DeleteFunc(slices.Clone(info.Volumes), func(r api.VolumeRecord) bool { return r.PerNode })
+}
+
+// volumeIn returns what a drain does to a record. It stays if the rack does not say.
+func volumeIn(plan api.DrainPlan, id api.VolumeID) api.DrainVolume {
+	if i := slices.IndexFunc(plan.Volumes, func(v api.DrainVolume) bool { return v.Volume == id }); i >= 0 {
+		return plan.Volumes[i]
+	}
+	return api.DrainVolume{Stays: true}
+}
+
 // sayDrained prints the end of a drain. It advises to remove the node only if no data would be lost.
-func (s CLI) sayDrained(info api.NodeInfo, staying map[api.ServiceKey]bool, took time.Duration) {
-	n := info.Node
-	data := slices.DeleteFunc(slices.Clone(info.Volumes), func(r api.VolumeRecord) bool { return r.PerNode })
+func (s CLI) sayDrained(info api.NodeInfo, plan api.DrainPlan, took time.Duration) {
+	n, data, staying := info.Node, movable(info), stayingOf(plan)
 	if len(data) == 0 && len(staying) == 0 {
 		s.Say("Node %s is drained (%s); to remove it, stop its agent, then: slipway nodes remove %s; to use it again: slipway nodes uncordon %s",
 			n.Name, shell.FormatDuration(took), n.ID, n.ID)
@@ -116,6 +128,9 @@ func (s CLI) sayDrained(info api.NodeInfo, staying map[api.ServiceKey]bool, took
 			s.Say("  %s, which keeps running", name)
 		} else {
 			s.Say("  %s", name)
+		}
+		if why := volumeIn(plan, data[i].ID).Reason; why != "" {
+			s.Say("    %s", shell.OneLine(why))
 		}
 	}
 	s.Say("Do not remove the node: this data would be lost. What stops there, as in a reboot, starts again only after: slipway nodes uncordon %s",
@@ -175,14 +190,11 @@ func copiesHave(copies int) string {
 	return fmt.Sprintf("%d copies have", copies)
 }
 
-// awaitDrained waits until a node has only copies of the services that stay, and prints each process that has left. It
-// continues when the rack was unavailable for a while.
-func (s CLI) awaitDrained(
-	ctx context.Context, rack *client.Client, info api.NodeInfo, staying map[api.ServiceKey]bool,
-) error {
-	n := info.Node
-	w := &drainWatch{s: s.Shell, rack: rack, node: n, staying: staying, printed: map[string]bool{}, changed: s.Now()}
-	w.running = w.leaving(info.Processes)
+// await waits until a node has only the copies and data that stay, and prints what has left. It continues when the rack
+// was unavailable for a while.
+func (w *drainWatch) await(ctx context.Context) error {
+	s, n := w.s, w.info.Node
+	w.running = w.leaving(w.info.Processes)
 	err := s.Retry(ctx, true, func(heard func()) error {
 		tick := time.NewTicker(drainEvery)
 		defer tick.Stop()
@@ -210,10 +222,10 @@ func (s CLI) awaitDrained(
 
 // drainWatch prints the progress of a drain.
 type drainWatch struct {
-	s       *shell.Shell
+	s       CLI
 	rack    *client.Client
-	node    api.Node
-	staying map[api.ServiceKey]bool
+	info    api.NodeInfo  // as of the last poll
+	plan    api.DrainPlan // as of the last explain
 	running map[api.ProcessID]api.ProcessInfo
 	printed map[string]bool // reasons already printed
 	changed time.Time       // time of the last change, or the last explain
@@ -221,12 +233,12 @@ type drainWatch struct {
 
 // poll checks the node once, and reports whether all have left that can.
 func (w *drainWatch) poll(ctx context.Context) (bool, error) {
-	info, err := w.rack.Node(ctx, string(w.node.ID))
+	info, err := w.rack.Node(ctx, string(w.info.Node.ID))
 	if err != nil {
 		return false, err
 	}
 	if !info.Node.Draining {
-		return false, api.Errorf(api.CodeConflict, "the drain of node %s was cancelled", w.node.Name)
+		return false, api.Errorf(api.CodeConflict, "the drain of node %s was cancelled", info.Node.Name)
 	}
 	there := w.leaving(info.Processes)
 	for _, id := range slices.Sorted(maps.Keys(w.running)) {
@@ -236,18 +248,47 @@ func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 		}
 	}
 	w.running = there
-	if len(there) == 0 || w.s.Now().Sub(w.changed) < drainReasonDelay {
-		return len(there) == 0, nil
+	if err := w.sayMoved(ctx, info); err != nil {
+		return false, err
+	}
+	w.info = info
+	done := len(there) == 0 &&
+		!slices.ContainsFunc(movable(info), func(r api.VolumeRecord) bool { return !volumeIn(w.plan, r.ID).Stays })
+	if done || w.s.Now().Sub(w.changed) < drainReasonDelay {
+		return done, nil
 	}
 	w.changed = w.s.Now()
 	return false, w.explain(ctx)
 }
 
+// sayMoved waits until the services whose data have left since the last poll are ready again, and prints their pauses.
+func (w *drainWatch) sayMoved(ctx context.Context, now api.NodeInfo) error {
+	for _, r := range movable(w.info) {
+		if w.printed[string(r.ID)] || slices.ContainsFunc(now.Volumes, func(v api.VolumeRecord) bool { return v.ID == r.ID }) {
+			continue
+		}
+		moved := false
+		v, err := w.s.awaitVolume(ctx, w.rack, &r, func(v *api.VolumeStatus) (bool, error) {
+			if moved = v.Move != nil && v.Move.Into.Number == v.Current.Number; !moved {
+				return false, nil // a restore has replaced them
+			}
+			return v.AwaitMove(v.Current.Number, v.Ready || v.Idle, w.s.Now())
+		})
+		if err != nil && api.CodeOf(err) != api.CodeNotFound {
+			return err
+		}
+		if w.printed[string(r.ID)] = true; err == nil && moved {
+			w.s.Say("%s has moved: %s", dataOf(&r), moveLine(v.Move))
+		}
+	}
+	return nil
+}
+
 // leaving returns the processes that the drain waits for, by ID.
 func (w *drainWatch) leaving(processes []api.ProcessInfo) map[api.ProcessID]api.ProcessInfo {
-	m := map[api.ProcessID]api.ProcessInfo{}
+	m, staying := map[api.ProcessID]api.ProcessInfo{}, stayingOf(w.plan)
 	for _, p := range processes {
-		if p.Kind != api.KindService || !w.staying[api.ServiceKey{App: p.App, Service: p.Service}] {
+		if p.Kind != api.KindService || !staying[api.ServiceKey{App: p.App, Service: p.Service}] {
 			m[p.ID] = p
 		}
 	}
@@ -256,9 +297,17 @@ func (w *drainWatch) leaving(processes []api.ProcessInfo) map[api.ProcessID]api.
 
 // explain prints what the drain is waiting for, each reason once.
 func (w *drainWatch) explain(ctx context.Context) error {
-	plan, err := w.rack.PlanDrain(ctx, string(w.node.ID))
+	plan, err := w.rack.PlanDrain(ctx, string(w.info.Node.ID))
 	if err != nil {
 		return err
+	}
+	w.plan = plan
+	for _, r := range movable(w.info) {
+		v := volumeIn(plan, r.ID)
+		if text := dataOf(&r) + ": " + v.Reason; v.Reason != "" && !v.Stays && !w.printed[text] {
+			w.printed[text] = true
+			w.s.Say("Waiting: %s", shell.OneLine(text))
+		}
 	}
 	for _, m := range plan.Moves {
 		text := fmt.Sprintf("%s/%s %s: %s", m.App, m.Service, m.Process, cmp.Or(m.Wait, m.Reason))

@@ -30,7 +30,7 @@ func (s CLI) backupResourceCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s.NoteVolumes(ctx, rack, app, "No backup has the volumes of services")
+			s.NoteVolumes(ctx, rack, app, "The volumes of services have their own backups")
 			return s.Print(b, shell.Nothing)
 		}),
 	})

@@ -13,24 +13,30 @@ import (
 )
 
 func (s CLI) moveResourceCommand() *cobra.Command {
-	to, yes := "", false
+	to, node, yes := "", "", false
 	c := s.NewCommand(shell.Command{
-		Use: "move RESOURCE", Short: "Move a database to AWS, or back into the rack", Args: shell.Between(1, 1),
-		Long: "Move a postgres, mysql or mariadb of an app from the rack to AWS, or back. The app finds it under the\n" +
+		Use: "move RESOURCE", Short: "Move a database to another node, to AWS, or back", Args: shell.Between(1, 1),
+		Long: "With --node, move a database of any type to another node of the rack, as `slipway volumes move` does.\n\n" +
+			"With --to, move a postgres, mysql or mariadb from the rack to AWS, or back. The app finds it under the\n" +
 			"same name and in the same variables. The command creates the new database while the app runs. Then it\n" +
 			"stops the app, copies the data, compares the tables and their rows, and deploys the app with the new\n" +
 			"database. Requests wait meanwhile. The old database stays until you delete it.\n\n" +
 			"If something fails, or you interrupt the command, the app goes on with the old database. Type the\n" +
 			"command again to continue. Afterwards, change the type in your manifest as the command says. Until\n" +
 			"then, a deployment is refused, because it would go back to the old data.",
-		Example: "  slipway resources move database --to aws\n  slipway resources move database --to rack --yes",
+		Example: "  slipway resources move database --node n2\n  slipway resources move database --to aws\n" +
+			"  slipway resources move database --to rack --yes",
 		Run: func(ctx context.Context, args []string) error {
-			if to != managed.ToAWS && to != managed.ToRack {
-				return shell.Usage("say where to: --to %s or --to %s", managed.ToAWS, managed.ToRack)
+			if node != "" && to == "" {
+				return s.moveVolume(ctx, args[0], node, yes)
+			}
+			if node != "" || to != managed.ToAWS && to != managed.ToRack {
+				return shell.Usage("say where to: --node NODE, --to %s or --to %s", managed.ToAWS, managed.ToRack)
 			}
 			return s.moveResource(ctx, api.ResourceName(args[0]), to, yes)
 		},
 	})
+	c.Flags().StringVar(&node, "node", "", "the node of the rack to move to")
 	c.Flags().StringVar(&to, "to", "", "aws or rack")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
 	return c

@@ -17,15 +17,16 @@ import (
 
 func (s CLI) volumesCommand() *cobra.Command {
 	list := func(ctx context.Context, _ []string) error { return s.listVolumes(ctx) }
-	const long = "List where the data of an app's services and databases are. A restore makes a new generation of a\n" +
-		"volume, and the one before is kept for a day. For their sizes, see: slipway apps volumes"
+	const long = "List where the data of an app's services and databases are. A restore or move makes a new generation\n" +
+		"of a volume, and the one before is kept for a day. For their sizes, see: slipway apps volumes"
 	c := s.NewCommand(shell.Command{
-		Use: "volumes", Short: "List volumes, give up lost ones, undo a restore", Run: list, Long: long,
-		Example: "  slipway volumes -a shop\n  slipway volumes give-up web\n  slipway volumes revert database",
+		Use: "volumes", Short: "List, back up, restore and move volumes", Run: list, Long: long,
+		Example: "  slipway volumes -a shop\n  slipway volumes restore web\n  slipway volumes move web --node n2",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{Use: "list", Short: "List volumes and their generations", Long: long,
 			Example: "  slipway volumes list", Run: list}),
+		s.backUpVolumesCommand(), s.volumeBackupsCommand(), s.restoreVolumesCommand(), s.moveVolumesCommand(),
 		s.giveUpCommand(), s.revertCommand(),
 	)
 	return c
@@ -56,6 +57,10 @@ func (s CLI) listVolumes(ctx context.Context) error {
 				s.Say("Note: the restore of %s into %s failed %s: %s", r.Backup, v.Name(), s.Ago(r.Ended),
 					shell.OneLine(r.Message))
 			}
+			if m := v.Move; m != nil && m.Status == api.MoveFailed && s.Now().Sub(m.Ended) < api.KeptGeneration {
+				s.Say("Note: the move of %s to node %s failed %s: %s", v.Name(), m.Into.NodeName, s.Ago(m.Ended),
+					shell.OneLine(m.Message))
+			}
 		}
 		return nil
 	})
@@ -73,8 +78,10 @@ func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 	switch {
 	case v.Waiting != "":
 		add(v.Restore.Into, "waits for a node ("+v.Waiting+")")
-	case v.Restoring():
+	case v.Restoring() && v.Restore.Into.Number != v.Current.Number:
 		add(v.Restore.Into, "being filled")
+	case v.Moving():
+		add(v.Move.Into, "being moved here ("+string(v.Move.Status)+")")
 	}
 	switch {
 	case v.Loss != nil:
@@ -100,8 +107,8 @@ func (s CLI) giveUpCommand() *cobra.Command {
 		Use: "give-up SERVICE|RESOURCE|ID", Short: "Let a service start without its lost volumes", Args: shell.Between(1, 1),
 		Long: "Let a service or database start with empty volumes, because its data is lost. If its node is down or\n" +
 			"removed, it starts on another one; should the node come back, the old data is kept for a day. If the\n" +
-			"node only misses some volumes, these start empty there. Data that is not lost cannot be given up. For\n" +
-			"a database with a backup, use instead: slipway resources restore",
+			"node only misses some volumes, these start empty there. Data that is not lost cannot be given up. If\n" +
+			"there is a backup, use instead: slipway volumes restore, or slipway resources restore",
 		Example: "  slipway volumes give-up web",
 		Run: func(ctx context.Context, args []string) error {
 			rack, v, err := s.findVolume(ctx, args[0], func(v *api.VolumeStatus) bool { return v.Loss != nil })
@@ -192,6 +199,11 @@ func (s CLI) adviseRackBackup() {
 	s.Say("Back up the rack now, because its older backups name the old data: slipway rack backup FILE")
 }
 
+// isNamed reports whether a name is the ID of a record, or that of its service or resource.
+func isNamed(r *api.VolumeRecord, name string) bool {
+	return name == string(r.ID) || name == string(r.Service) || api.ResourceName(name).Service() == r.Service
+}
+
 // findVolume returns the volume with an ID, or that of a service or resource. Of several, it takes the one that fits.
 func (s CLI) findVolume(
 	ctx context.Context, name string, fits func(*api.VolumeStatus) bool,
@@ -208,7 +220,7 @@ func (s CLI) findVolume(
 	var named, fitting []api.VolumeStatus
 	for _, v := range all {
 		known = append(known, v.Name())
-		if name != string(v.ID) && name != string(v.Service) && api.ResourceName(name).Service() != v.Service {
+		if !isNamed(&v.VolumeRecord, name) {
 			continue
 		}
 		if named = append(named, v); fits(&v) {
@@ -245,7 +257,11 @@ func (s CLI) awaitVolume(
 			}
 			if now = all[i]; now.Waiting != "" && now.Waiting != waiting {
 				waiting = now.Waiting
-				s.Say("Waiting for a node with room for a second %s: %s", r.Name(), shell.OneLine(waiting))
+				what := r.Name()
+				if r.Resource != "" {
+					what = "a second " + what
+				}
+				s.Say("Waiting for a node with room for %s: %s", what, shell.OneLine(waiting))
 			}
 			if again, err := more(&now); err != nil || !again {
 				return err

@@ -25,6 +25,6 @@ func (s *Shell) NoteVolumes(ctx context.Context, rack *client.Client, app api.Ap
 		}
 	}
 	if slices.Sort(names); len(names) > 0 {
-		s.Say("%s: %s. To copy their files, see: slipway cp --help", what, strings.Join(slices.Compact(names), ", "))
+		s.Say("%s: %s. See: slipway volumes --help", what, strings.Join(slices.Compact(names), ", "))
 	}
 }

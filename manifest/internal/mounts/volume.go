@@ -55,6 +55,18 @@ func (l *Loader) Volumes(spec *api.ServiceSpec, n *tree.Node) {
 	if stateful := n.Get("stateful"); stateful.Flag(false) {
 		l.perCopy(spec, stateful)
 	}
+	l.backups(spec, n.Get("backups"))
+}
+
+// backups reads how many backups of the volumes are kept.
+func (l *Loader) backups(spec *api.ServiceSpec, n *tree.Node) {
+	switch count := n.Number(-1); {
+	case count < 0:
+	case count > 0 && !spec.Pinned():
+		l.Warn(n, "service %s: backups has no effect, because only volumes are backed up, and not those of an agent", spec.Name)
+	case spec.Pinned():
+		spec.Backups = cmp.Or(count, -1)
+	}
 }
 
 // perCopy gives each copy its own volumes.

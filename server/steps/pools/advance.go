@@ -77,9 +77,12 @@ func (s *step) empty(m *pools.Machine, n *api.Node) {
 	for range s.v.AssignedTo(n.ID) {
 		live = true
 	}
-	switch {
+	live = live || s.awaitsData(n.ID)
+	switch why := s.stuckData(n.ID); {
 	case !n.Draining:
 		s.move(m, pools.Ready, "", "its drain was ended")
+	case why != "" && n.Ending == "" && s.since(m.Since) >= stuckMax:
+		s.move(m, pools.Ready, "", "it keeps its data: %s", why)
 	case m.Phase == pools.Cordoned && !live:
 		s.move(m, pools.Drained, "", "%s", m.Reason)
 	case m.Phase == pools.Drained && !live && s.since(m.Since) >= settle && !s.many() && !s.serves(m):

@@ -306,7 +306,8 @@ func (s *step) drain(unneeded []*pools.Machine, n int) {
 }
 
 // cheapest returns the machines whose processes are the least work to move, cheapest first. It leaves out those with
-// data, and those where a service would stop answering for a while.
+// data that cannot move, and those where a service without volumes would stop answering for a while. Those with data
+// come last, because their services pause.
 func (s *step) cheapest(ready []*pools.Machine) []*pools.Machine {
 	cost := map[api.NodeID]time.Duration{}
 	var out []*pools.Machine
@@ -321,6 +322,8 @@ func (s *step) cheapest(ready []*pools.Machine) []*pools.Machine {
 			switch {
 			case p.Kind != api.KindService || !ok:
 				total += time.Hour // the drain waits for its end
+			case spec.Pinned():
+				total += dataCost
 			case !spec.Agent:
 				total += time.Second + spec.Drain + spec.Grace
 				quiet = quiet && !spec.Singleton && (spec.Minimum > 0 || s.elsewhere(p))
@@ -332,8 +335,11 @@ func (s *step) cheapest(ready []*pools.Machine) []*pools.Machine {
 	}
 	slices.SortStableFunc(out, func(a, b *pools.Machine) int { return cmp.Compare(cost[a.ID], cost[b.ID]) })
 	out = out[:min(len(out), triesMax)]
-	return slices.DeleteFunc(out, func(m *pools.Machine) bool { return s.keepsData(m.ID) })
+	return slices.DeleteFunc(out, func(m *pools.Machine) bool { return s.holdsData(m.ID) || s.stuckData(m.ID) != "" })
 }
+
+// dataCost is what the move of a copy with volumes counts as.
+const dataCost = 24 * time.Hour
 
 // elsewhere reports whether another node has a ready copy of the same service.
 func (s *step) elsewhere(p *api.Process) bool {

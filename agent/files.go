@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"os"
+
+	"slipway/api"
+)
+
+// usersOf returns the processes that have a directory as a volume, and have not ended.
+func (a *Agent) usersOf(volume string) (users []api.ProcessID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id, as := range a.assigned {
+		if !a.states[id].State.Ended() && a.engine.Uses(&as, volume) {
+			users = append(users, id)
+		}
+	}
+	return users
+}
+
+// endFileJobs undoes what the jobs of an agent that was killed have left: it thaws the processes, and removes the files
+// in the background.
+func (a *Agent) endFileJobs() {
+	for id := range a.known() {
+		if err := a.cfg.Runtime.Thaw(id); err != nil {
+			a.log.Warn("process not thawed", "process", id, "err", err)
+		}
+	}
+	for _, dir := range a.files.Leftovers() {
+		a.streams.Go(func() {
+			if err := os.RemoveAll(dir); err != nil {
+				a.log.Warn("files of an interrupted job not removed", "err", err)
+			}
+		})
+	}
+}

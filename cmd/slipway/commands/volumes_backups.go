@@ -1,0 +1,177 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// volumeBackup is a backup of volumes with what it is of, as JSON output has it.
+type volumeBackup struct {
+	Volume  api.VolumeID    `json:"volume"`
+	Service api.ServiceName `json:"service"`
+	Slot    int             `json:"slot"`
+	api.VolumeBackup
+}
+
+func (s CLI) backUpVolumesCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "backup [SERVICE|ID]", Short: "Back up the volumes of services now", Args: shell.Between(0, 1),
+		Long: "Back up the volumes of a service, or of all services of the app, in addition to the backup of each\n" +
+			"night. Only what has changed is stored. The processes are frozen for a moment, so that all files are of\n" +
+			"one moment. The rack tests the backup: it restores it beside the volumes, and compares the hashes. If\n" +
+			"you interrupt the command, the rack continues.",
+		Example: "  slipway volumes backup\n  slipway volumes backup web",
+		Run: func(ctx context.Context, args []string) error {
+			rack, all, err := s.volumesNamed(ctx, args)
+			if err != nil {
+				return err
+			}
+			made := []volumeBackup{}
+			for _, v := range all {
+				if len(args) == 0 && (v.Resource != "" || v.PerNode || len(v.Current.Used) == 0) {
+					continue
+				}
+				b, err := s.backUpVolume(ctx, rack, &v.VolumeRecord, "")
+				if err != nil {
+					return err
+				}
+				made = append(made, volumeBackup{v.ID, v.Service, v.Slot, b})
+			}
+			if len(made) == 0 {
+				return api.Errorf(api.CodeNotFound, "no service of the app has volumes with data; see: slipway volumes")
+			}
+			return s.Print(made, shell.Nothing)
+		},
+	})
+}
+
+// volumesNamed returns the records with an ID, or of a service or resource; without a name, all of the app.
+func (s CLI) volumesNamed(ctx context.Context, name []string) (*client.Client, []api.VolumeStatus, error) {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := rack.VolumeRecords(ctx, app)
+	if err != nil || len(name) == 0 {
+		return rack, all, err
+	}
+	var known []string
+	all = slices.DeleteFunc(all, func(v api.VolumeStatus) bool {
+		known = append(known, v.Name())
+		return !isNamed(&v.VolumeRecord, name[0])
+	})
+	if len(all) == 0 {
+		return nil, nil, api.NotFoundSee("volume of", name[0], known, "slipway volumes -a "+string(app))
+	}
+	return rack, all, nil
+}
+
+// ownerOf names the service of a record, and the copy if it is not the first.
+func ownerOf(r *api.VolumeRecord) string {
+	if r.Slot > 1 {
+		return fmt.Sprintf("%s (copy %d)", r.Name(), r.Slot)
+	}
+	return r.Name()
+}
+
+// backUpVolume makes a backup of the volumes of a service, and waits for its end. If it is not usable, it returns an
+// error. before is "", or the backup that is about to replace the data.
+func (s CLI) backUpVolume(
+	ctx context.Context, rack *client.Client, r *api.VolumeRecord, before api.BackupID,
+) (b api.VolumeBackup, err error) {
+	err = s.Step("Backing up the volumes of "+ownerOf(r), func() (string, error) {
+		if b, err = rack.BackUpVolume(ctx, r.App, r.ID, before); err != nil {
+			return "", err
+		}
+		_, err := s.awaitVolume(ctx, rack, r, func(v *api.VolumeStatus) (bool, error) {
+			now := v.Backup(b.ID)
+			if now == nil {
+				return false, api.Errorf(api.CodeNotFound, "backup %s was deleted", b.ID)
+			}
+			b = *now
+			return b.Status == api.BackupRunning, nil
+		})
+		if err == nil && !b.Status.Kept() {
+			err = api.Errorf(api.CodeInternal, "backup %s %s: %s", b.ID, b.Status, b.Message)
+		}
+		line := fmt.Sprintf("%s %s, %d files, %s, %s added", b.ID, b.Status, b.Files, b.Size, b.Added)
+		if b.Frozen > 0 {
+			line += ", frozen for " + b.Frozen.Round(time.Millisecond).String()
+		}
+		if b.Message != "" {
+			line += ", " + shell.OneLine(b.Message)
+		}
+		return line, err
+	})
+	return b, err
+}
+
+func (s CLI) volumeBackupsCommand() *cobra.Command {
+	const long = "List the backups of the volumes of an app's services. The rack makes one each night, and tests it by\n" +
+		"a restore. For those of databases, see: slipway resources backups"
+	c := s.NewCommand(shell.Command{
+		Use: "backups", Short: "List and delete backups of volumes", Long: long, Example: "  slipway volumes backups -a shop",
+		Run: func(ctx context.Context, _ []string) error { return s.listVolumeBackups(ctx, nil) },
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list [SERVICE|ID]", Short: "List backups of volumes", Long: long,
+			Args: shell.Between(0, 1), Example: "  slipway volumes backups list web", Run: s.listVolumeBackups}),
+		s.NewCommand(shell.Command{
+			Use: "delete BACKUP", Short: "Delete a backup of volumes", Args: shell.Between(1, 1),
+			Long:    "Delete a backup of volumes. The rack deletes the oldest ones itself. The space is free some hours later.",
+			Example: "  slipway volumes backups delete KABCDEFGHIJ", Run: s.deleteVolumeBackup,
+		}),
+	)
+	return c
+}
+
+func (s CLI) listVolumeBackups(ctx context.Context, args []string) error {
+	_, all, err := s.volumesNamed(ctx, args)
+	if err != nil {
+		return err
+	}
+	list := []volumeBackup{}
+	var rows [][]string
+	for _, v := range all {
+		for _, b := range v.Backups {
+			list = append(list, volumeBackup{v.ID, v.Service, v.Slot, b})
+			note := b.Message
+			if b.Before != "" {
+				note = cmp.Or(note, "before the restore of "+string(b.Before))
+			}
+			rows = append(rows, []string{string(b.ID), ownerOf(&v.VolumeRecord), string(b.Status), s.Ago(b.Created),
+				strconv.FormatInt(b.Files, 10), b.Size.String(), b.Added.String(), shell.OneLine(note)})
+		}
+	}
+	return s.Print(list, func() error {
+		return s.Table([]string{"ID", "OF", "STATUS", "CREATED", "FILES", "SIZE", "ADDED", "NOTE"}, rows)
+	})
+}
+
+func (s CLI) deleteVolumeBackup(ctx context.Context, args []string) error {
+	rack, all, err := s.volumesNamed(ctx, nil)
+	if err != nil {
+		return err
+	}
+	id := api.BackupID(args[0])
+	i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.Backup(id) != nil })
+	if i < 0 {
+		return api.NotFoundSee("backup", args[0], nil, "slipway volumes backups")
+	}
+	if err := s.Step("Deleting "+args[0], func() (string, error) {
+		return "", rack.DeleteVolumeBackup(ctx, all[i].App, all[i].ID, id)
+	}); err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"id": id, "deleted": true}, shell.Nothing)
+}

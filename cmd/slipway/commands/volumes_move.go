@@ -1,0 +1,72 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) moveVolumesCommand() *cobra.Command {
+	node, yes := "", false
+	c := s.NewCommand(shell.Command{
+		Use: "move SERVICE|RESOURCE|ID", Short: "Move volumes or a database to another node", Args: shell.Between(1, 1),
+		Long: "Move the volumes of a service or database to another node. The rack copies them while it runs, stops it,\n" +
+			"copies the rest, and starts it on the new node. Requests wait in that pause; connections to a database\n" +
+			"end. The old copy is kept for a day. If anything fails, it goes on with the old data. If you interrupt\n" +
+			"the command, the rack continues.",
+		Example: "  slipway volumes move web --node n2\n  slipway volumes move database",
+		Run:     func(ctx context.Context, args []string) error { return s.moveVolume(ctx, args[0], node, yes) },
+	})
+	c.Flags().StringVar(&node, "node", "", "the node to move to (default: the one with the most room)")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+// moveVolume moves the volumes of a service or resource, and waits until it is ready on the new node.
+func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error {
+	rack, v, err := s.findVolume(ctx, name, func(*api.VolumeStatus) bool { return true })
+	if err != nil {
+		return err
+	}
+	owner := ownerOf(&v.VolumeRecord)
+	if !yes {
+		if err := s.Confirm(ctx, fmt.Sprintf("Move %s of %s off node %s? It stops for about as long as a restart takes.",
+			owner, v.App, v.Current.NodeName)); err != nil {
+			return err
+		}
+	}
+	err = s.Step("Moving "+owner, func() (string, error) {
+		begun, err := rack.MoveVolume(ctx, v.App, v.ID, node)
+		if err != nil {
+			return "", err
+		}
+		v, err = s.awaitVolume(ctx, rack, &begun, func(now *api.VolumeStatus) (bool, error) {
+			return now.AwaitMove(begun.Move.Into.Number, now.Ready || now.Idle, s.Now())
+		})
+		if err != nil {
+			return "", err
+		}
+		return moveLine(v.Move), nil
+	})
+	if err != nil {
+		return err
+	}
+	if len(v.Older) > 0 && v.Older[0].Moved {
+		s.Say("Node %s keeps the old copy for a day.", v.Older[0].NodeName)
+	}
+	s.adviseRackBackup()
+	return s.Print(v.VolumeRecord, shell.Nothing)
+}
+
+// moveLine describes a move that is done: "12 MB to node n2, paused for 1.4s".
+func moveLine(m *api.VolumeMove) string {
+	line := fmt.Sprintf("%s to node %s", m.Size, m.Into.NodeName)
+	if !m.Resumed.IsZero() {
+		line += ", paused for " + shell.FormatDuration(m.Resumed.Sub(m.Stopped))
+	}
+	return line
+}

@@ -1,0 +1,159 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// volumeRestore has the flags of `volumes restore`.
+type volumeRestore struct {
+	CLI
+	from, path    string
+	yes, noBackup bool
+}
+
+func (s CLI) restoreVolumesCommand() *cobra.Command {
+	r := &volumeRestore{CLI: s}
+	c := s.NewCommand(shell.Command{
+		Use: "restore SERVICE|ID [BACKUP]", Short: "Restore the volumes of a service, or one path", Args: shell.Between(1, 2),
+		Long: "Replace all volumes of a service with a backup (default: the newest). The service need not run, and its\n" +
+			"node may be lost. The rack unpacks the backup into a new generation on any node, compares it, and only\n" +
+			"then restarts the service on it. The old generation is kept for a day, see: slipway volumes\n\n" +
+			"With --path, replace only one file or directory, as the processes see it. The volumes are backed up\n" +
+			"first, and the service restarts. With --from, take the backup of the same service of another app.\n" +
+			"If you interrupt the command, the rack continues.",
+		Example: "  slipway volumes restore web\n  slipway volumes restore web KABCDEFGHIJ --path /data/uploads/logo.png\n" +
+			"  slipway volumes restore web --from shop -a shop-staging",
+		Run: r.run,
+	})
+	c.Flags().StringVar(&r.path, "path", "", "restore only this file or directory")
+	c.Flags().StringVar(&r.from, "from", "", "the app that has the backup (default: the same)")
+	c.Flags().BoolVar(&r.noBackup, "no-backup", false, "with --path, do not back up what is replaced")
+	c.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+func (r *volumeRestore) run(ctx context.Context, args []string) error {
+	rack, app, err := r.Open(ctx)
+	if err != nil {
+		return err
+	}
+	source, b, err := chooseVolumeBackup(ctx, rack, cmp.Or(api.AppName(r.from), app), args[0], args[1:])
+	if err != nil {
+		return err
+	}
+	what := "all volumes"
+	if r.path != "" {
+		if _, err := b.Locate(r.path); err != nil {
+			return err
+		}
+		what = fmt.Sprintf("%q", r.path)
+	}
+	if b.Message != "" {
+		fmt.Fprintf(r.Err, "Note on backup %s: %s\n", b.ID, shell.OneLine(b.Message))
+	}
+	if !r.yes {
+		if err := r.Confirm(ctx, fmt.Sprintf("Replace %s of %s of %s with backup %s, created %s, and restart it?", what,
+			ownerOf(source), app, b.ID, r.Ago(b.Created))); err != nil {
+			return err
+		}
+	}
+	before, err := r.saveFirst(ctx, rack, app, source, b.ID)
+	if err != nil {
+		return fmt.Errorf("%w; nothing was restored; to go on without a backup, add --no-backup", err)
+	}
+	now, err := r.restoreVolume(ctx, rack, app, ownerOf(source),
+		client.VolumeRestore{From: source.App, Volume: source.ID, Backup: b.ID, Path: r.path})
+	if err != nil {
+		return err
+	}
+	if before != "" {
+		r.Say("What was there before is in backup %s.", before)
+	}
+	if r.path == "" && len(now.Older) > 0 && now.Older[0].Until.After(now.Restore.Ended) {
+		r.Say("What node %s has of the old data is kept for a day; to go back: slipway volumes revert %s -a %s",
+			now.Older[0].NodeName, now.ID, app)
+	}
+	if r.path == "" {
+		r.adviseRackBackup()
+	}
+	return r.Print(now.VolumeRecord, shell.Nothing)
+}
+
+// saveFirst backs up the volumes in which a path is about to be replaced. A restore of all keeps the old generation.
+func (r *volumeRestore) saveFirst(
+	ctx context.Context, rack *client.Client, app api.AppName, source *api.VolumeRecord, chosen api.BackupID,
+) (api.BackupID, error) {
+	if r.path == "" || r.noBackup {
+		return "", nil
+	}
+	all, err := rack.VolumeRecords(ctx, app)
+	for _, v := range all {
+		if v.Loss == nil && (v.ID == source.ID || app != source.App && v.Service == source.Service && v.Slot == source.Slot) {
+			b, err := r.backUpVolume(ctx, rack, &v.VolumeRecord, chosen)
+			return b.ID, err
+		}
+	}
+	return "", err // the rack says why there is nothing to restore into
+}
+
+// restoreVolume restores a backup of volumes into an app, and waits until the service is ready, if it should run.
+func (s CLI) restoreVolume(
+	ctx context.Context, rack *client.Client, app api.AppName, name string, what client.VolumeRestore,
+) (now api.VolumeStatus, err error) {
+	err = s.Step("Restoring the volumes of "+name, func() (string, error) {
+		begun, err := rack.RestoreVolume(ctx, app, what)
+		if err != nil {
+			return "", err
+		}
+		now, err = s.awaitVolume(ctx, rack, &begun, func(v *api.VolumeStatus) (bool, error) {
+			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready || v.Idle, s.Now())
+		})
+		return fmt.Sprintf("backup %s, on node %s", begun.Restore.Backup, now.Current.NodeName), err
+	})
+	return now, err
+}
+
+// chooseVolumeBackup returns the named backup of the volumes of a service, or else the newest one, with its record.
+func chooseVolumeBackup(
+	ctx context.Context, rack *client.Client, app api.AppName, name string, named []string,
+) (*api.VolumeRecord, *api.VolumeBackup, error) {
+	all, err := rack.VolumeRecords(ctx, app)
+	if err != nil {
+		return nil, nil, err
+	}
+	see := "slipway volumes backups -a " + string(app)
+	var known []string
+	all = slices.DeleteFunc(all, func(v api.VolumeStatus) bool {
+		known = append(known, v.Name())
+		return !isNamed(&v.VolumeRecord, name)
+	})
+	switch {
+	case len(all) == 0:
+		return nil, nil, api.NotFoundSee("volume of", name, known, "slipway volumes -a "+string(app))
+	case all[0].Resource != "":
+		return nil, nil, api.Errorf(api.CodeInvalid, "%s is a database; restore it with: slipway resources restore %[1]s -a %s",
+			all[0].Name(), app)
+	case len(named) > 0:
+		for i := range all {
+			if b := all[i].Backup(api.BackupID(named[0])); b != nil {
+				return &all[i].VolumeRecord, b, nil
+			}
+		}
+		return nil, nil, api.NotFoundSee("backup", named[0], nil, see)
+	case len(all) > 1:
+		return nil, nil, api.Errorf(api.CodeConflict, "%s has %d copies with their own volumes; name a backup, see: %s",
+			name, len(all), see)
+	case all[0].NewestBackup() == nil:
+		return nil, nil, api.Errorf(api.CodeNotFound, "there is no backup of the volumes of %s; see: %s", name, see)
+	}
+	return &all[0].VolumeRecord, all[0].NewestBackup(), nil
+}

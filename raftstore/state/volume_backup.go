@@ -1,0 +1,246 @@
+package state
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state/table"
+)
+
+// The backups of the volumes of a service are in their record, so they are deleted and undeleted with it.
+type (
+	// BeginVolumeBackup asks for a backup. Before is as in api.Backup.
+	BeginVolumeBackup struct {
+		App    api.AppName
+		Volume api.VolumeID
+		Backup api.BackupID
+		Before api.BackupID
+	}
+	// EndVolumeBackup records the result of a backup, and removes old ones above the limit. It also takes one that began
+	// after all that the record knows of: the vault has these when the rack was restored to an earlier state.
+	EndVolumeBackup struct {
+		App    api.AppName
+		Volume api.VolumeID
+		Backup api.VolumeBackup
+	}
+	// DropVolumeBackup deletes a backup. The files that only it needs are removed some hours later.
+	DropVolumeBackup struct {
+		App    api.AppName
+		Volume api.VolumeID
+		Backup api.BackupID
+	}
+)
+
+// Type names of the commands in the log.
+func (BeginVolumeBackup) Type() string { return "begin_volume_backup" }
+func (EndVolumeBackup) Type() string   { return "end_volume_backup" }
+func (DropVolumeBackup) Type() string  { return "drop_volume_backup" }
+
+// applyToFiles handles the commands about the backups, restores and moves of the files in volumes.
+func (c *change) applyToFiles(cmd Command) *api.Error {
+	switch cmd := cmd.(type) {
+	case BeginVolumeBackup:
+		return c.beginVolumeBackup(cmd)
+	case EndVolumeBackup:
+		return c.endVolumeBackup(cmd)
+	case DropVolumeBackup:
+		return c.dropVolumeBackup(cmd)
+	case BeginFileRestore:
+		return c.beginFileRestore(cmd)
+	case StartFileRestore:
+		return c.startFileRestore(cmd)
+	case PauseFileRestore:
+		return c.pauseFileRestore(cmd)
+	case EndFileRestore:
+		return c.endFileRestore(cmd)
+	case BeginMove:
+		return c.beginMove(cmd)
+	case StartMove:
+		return c.startMove(cmd)
+	case PauseMove:
+		return c.pauseMove(cmd)
+	case EndMove:
+		return c.endMove(cmd)
+	}
+	return c.applyToCertificates(cmd)
+}
+
+// BusyVolumes iterates over the records whose files are being backed up, restored or moved.
+func (v *View) BusyVolumes() iter.Seq[*api.VolumeRecord] {
+	return table.Joined(v.volumesBusy, "", v.volumes)
+}
+
+// SpecFor returns the service that uses a record: that of the release that its app runs or is moving to, or, before the
+// first deployment, that of the newest release.
+func (v *View) SpecFor(k api.ServiceKey) (*api.ServiceSpec, bool) {
+	a, ok := v.App(k.App)
+	if !ok {
+		return nil, false
+	}
+	if release := v.TargetRelease(a); release != "" {
+		return v.Spec(release, k.Service)
+	}
+	for r := range v.Releases(k.App) {
+		return v.Spec(r.ID, k.Service)
+	}
+	return nil, false
+}
+
+// NoBackup returns why the volumes of a record cannot be backed up now; nil if they can.
+func (v *View) NoBackup(r *api.VolumeRecord) *api.Error {
+	a, known := v.App(r.App)
+	switch loss := v.LossOf(r); {
+	case !known || a.Deleting:
+		return api.Errorf(api.CodeConflict, "app %q is being deleted", r.App)
+	case r.Resource != "":
+		return api.Errorf(api.CodeInvalid, "%s is a database; back it up with: slipway resources backup %[1]s -a %s",
+			r.Name(), r.App)
+	case r.PerNode:
+		return api.Errorf(api.CodeInvalid,
+			"%s has other volumes on each node, and these are in no backup; copy their files with: slipway cp", r.Name())
+	case r.Current.Node == "" || len(r.Current.Used) == 0:
+		return api.Errorf(api.CodeConflict, "the volumes of %s have no data yet; see: slipway ps -a %s", r.Name(), r.App)
+	case loss != nil:
+		return api.Errorf(api.CodeConflict, "%s; see: slipway volumes -a %s", loss.Cause, r.App)
+	case r.BackingUp() != nil:
+		return api.Errorf(api.CodeConflict, "backup %s of %s has not ended; see: slipway volumes backups -a %s",
+			r.BackingUp().ID, r.Name(), r.App)
+	}
+	return nil
+}
+
+func (c *change) beginVolumeBackup(cmd BeginVolumeBackup) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	if err := c.NoBackup(&r); err != nil {
+		return err
+	}
+	b := api.VolumeBackup{ID: cmd.Backup, Status: api.BackupRunning, Author: c.actor, Created: c.at, Before: cmd.Before}
+	if r.Backups = slices.Insert(r.Backups, 0, b); c.at.After(r.BackedUp) {
+		r.BackedUp = c.at
+	}
+	c.saveVolume(r)
+	c.event("backup.started", r.App, r.Name(), string(b.ID))
+	return nil
+}
+
+func (c *change) endVolumeBackup(cmd EndVolumeBackup) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	b := cmd.Backup
+	b.Keep = api.BackupsDefault
+	if spec, ok := c.SpecFor(r.Key()); ok && spec.Backups > 0 {
+		b.Keep = spec.Backups
+	}
+	switch open := r.BackingUp(); {
+	case b.Status == api.BackupRunning || len(b.Paths) != len(b.Volumes):
+		return api.Errorf(api.CodeInvalid, "backup %s has no result", b.ID)
+	case open != nil && open.ID == b.ID:
+		*open = b
+	case open == nil && r.Backup(b.ID) == nil && b.Created.After(r.BackedUp):
+		r.Backups, r.BackedUp = slices.Insert(r.Backups, 0, b), b.Created
+	default:
+		return api.Errorf(api.CodeConflict, "backup %s does not run", b.ID)
+	}
+	c.event("backup."+string(b.Status), r.App, r.Name(), b.Message)
+	c.forgetOldVolumeBackups(&r)
+	c.saveVolume(r)
+	return nil
+}
+
+// forgetOldVolumeBackups removes the backups above the limit of the newest one, by the rules of forgetOldBackups.
+func (c *change) forgetOldVolumeBackups(r *api.VolumeRecord) {
+	newest := r.Backups[0]
+	var newer [beforeRestore + 1]int // that stay
+	var stay []api.VolumeBackup
+	useless, proved := 0, false
+	for _, b := range r.Backups {
+		held := b.ID == newest.Before || c.filesInRestore(b.ID)
+		if !b.Status.Kept() {
+			if useless++; useless <= failuresKept || held {
+				stay = append(stay, b)
+			}
+			continue
+		}
+		from := requestedBackup
+		if b.Before != "" {
+			from = beforeRestore
+		} else if b.Author == "rack" {
+			from = nightlyBackup
+		}
+		ahead := newer[nightlyBackup]
+		if from != nightlyBackup {
+			ahead += newer[from]
+		}
+		if first := b.Status == api.BackupProved && !proved && from != beforeRestore; first || held {
+			ahead, proved = 0, proved || first
+		}
+		if c.volumeBackupStays(r, &b, ahead, newest.Keep) {
+			newer[from]++
+			stay = append(stay, b)
+		}
+	}
+	r.Backups = stay
+}
+
+// volumeBackupStays is backupStays for a backup of volumes, which it changes.
+func (c *change) volumeBackupStays(r *api.VolumeRecord, b *api.VolumeBackup, ahead, keep int) bool {
+	switch {
+	case ahead < keep:
+		b.Expires = time.Time{}
+	case ahead >= b.Keep, !b.Expires.IsZero() && !c.at.Before(b.Expires):
+		return false
+	case b.Expires.IsZero():
+		b.Expires = c.at.Add(loweredAfter)
+		c.event("backup.expiring", r.App, r.Name(), fmt.Sprintf(
+			"the key backups was lowered from %d to %d, so %s is deleted after %s UTC; to keep it, raise the key again",
+			b.Keep, keep, b.ID, b.Expires.UTC().Format("2006-01-02 15:04")))
+	}
+	return true
+}
+
+// filesInRestore reports whether a backup of volumes is being restored, into any app.
+func (c *change) filesInRestore(id api.BackupID) bool {
+	for r := range c.BusyVolumes() {
+		if r.RestoringFiles() && r.Restore.Backup == id {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *change) dropVolumeBackup(cmd DropVolumeBackup) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	switch b := r.Backup(cmd.Backup); {
+	case b == nil:
+		return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway volumes backups -a "+string(r.App))
+	case b.Status == api.BackupRunning:
+		return api.Errorf(api.CodeConflict, "backup %s has not ended", b.ID)
+	case c.filesInRestore(b.ID):
+		return api.Errorf(api.CodeConflict, "backup %s is being restored", b.ID)
+	}
+	r.Backups = slices.DeleteFunc(r.Backups, func(b api.VolumeBackup) bool { return b.ID == cmd.Backup })
+	c.saveVolume(r)
+	c.event("backup.deleted", r.App, r.Name(), string(cmd.Backup))
+	return nil
+}
+
+// interruptFiles ends the backup and the move of a record, if it has any in progress.
+func (c *change) interruptFiles(r *api.VolumeRecord, why string) {
+	if b := r.BackingUp(); b != nil {
+		b.Status, b.Message, b.Ended = api.BackupFailed, why, c.at
+	}
+	if r.Moving() {
+		c.failMove(r, why)
+	}
+}

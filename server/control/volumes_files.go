@@ -1,0 +1,94 @@
+package control
+
+import (
+	"cmp"
+	"context"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// BackUpVolume starts a backup of the volumes of a service now.
+func (s *Server) BackUpVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+	req := s.request(ctx, r.GetRequestId())
+	cmd := state.BeginVolumeBackup{App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()),
+		Backup: req.ids.Backup(), Before: api.BackupID(r.GetBackup())}
+	if len(cmd.Before) > len(cmd.Backup) {
+		return nil, pb.Error(api.NotFound("backup", r.GetBackup(), nil))
+	}
+	record, err := s.changeVolume(ctx, req, r, cmd)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if b := record.Backup(cmd.Backup); b != nil {
+		return document(b, nil)
+	}
+	return nil, pb.Error(api.NotFound("backup", string(cmd.Backup), nil))
+}
+
+// DeleteVolumeBackup deletes a backup of the volumes of a service.
+func (s *Server) DeleteVolumeBackup(ctx context.Context, r *pb.VolumeRequest) (*pb.Empty, error) {
+	_, err := s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r, state.DropVolumeBackup{
+		App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Backup: api.BackupID(r.GetBackup()),
+	})
+	return done(err)
+}
+
+// pathMax limits the path of a restore, as Linux does.
+const pathMax = 4096
+
+// RestoreVolume starts to restore a backup of the volumes of a service.
+func (s *Server) RestoreVolume(ctx context.Context, r *pb.RestoreVolumeRequest) (*pb.Document, error) {
+	return document(s.restoreVolume(ctx, r))
+}
+
+func (s *Server) restoreVolume(ctx context.Context, r *pb.RestoreVolumeRequest) (*api.VolumeRecord, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, err
+	}
+	from := cmp.Or(api.AppName(r.GetFrom()), a.Name)
+	switch err := needGenerations(v); {
+	case err != nil:
+		return nil, err
+	case !s.cfg.Callers.Visible(ctx, from):
+		return nil, api.Errorf(api.CodeDenied, "your token does not reach app %q; ask an admin for one that does", from)
+	case len(r.GetPath()) > pathMax:
+		return nil, api.Errorf(api.CodeInvalid, "the path is longer than %d bytes; restore a directory above it", pathMax)
+	}
+	req := s.request(ctx, r.GetRequestId())
+	res, err := s.propose(ctx, req, "restore", state.BeginFileRestore{
+		App: a.Name, From: from, Volume: api.VolumeID(r.GetVolume()), Backup: api.BackupID(r.GetBackup()),
+		Path: r.GetPath(), Suffix: req.ids.Suffix(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return findVolume(s.cfg.Store.View(), a.Name, api.VolumeID(res.Value))
+}
+
+// MoveVolume starts to move the volumes of a service or resource to another node.
+func (s *Server) MoveVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+	req := s.request(ctx, r.GetRequestId())
+	cmd := state.BeginMove{App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Suffix: req.ids.Suffix()}
+	if r.GetNode() != "" {
+		_, n, err := s.readNode(ctx, r.GetNode())
+		if err != nil {
+			return nil, pb.Error(err)
+		}
+		cmd.Node = n.ID
+	}
+	return document(s.changeVolume(ctx, req, r, cmd))
+}
+
+// isIdle reports whether no copy should run on the volumes of a record.
+func isIdle(v *state.View, r *api.VolumeRecord) bool {
+	wanted := 0
+	if s, ok := v.Service(r.Key()); ok {
+		for _, w := range s.Want {
+			wanted += w.Count
+		}
+	}
+	return wanted < r.Slot
+}

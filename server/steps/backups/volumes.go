@@ -1,0 +1,59 @@
+package backups
+
+import (
+	"iter"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+)
+
+// Volumes starts the backups of the volumes of services that are due.
+func Volumes(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
+	for _, a := range steps.Apps(v, ch) {
+		for r := range NightlyVolumes(v, a) {
+			switch due := nextOfVolume(r); {
+			case in.Now.Before(due):
+				wake = steps.Sooner(wake, due)
+			case r.BackingUp() != nil: // its end is a change
+			case v.NoBackup(r) != nil: // the return of its node may be none of the app
+				wake = steps.Sooner(wake, in.Now.Add(turn))
+			default:
+				cmds = append(cmds, state.BeginVolumeBackup{App: r.App, Volume: r.ID, Backup: in.IDs.Backup()})
+			}
+		}
+	}
+	return cmds, wake
+}
+
+// NightlyVolumes iterates over the records of an app whose files need backups.
+func NightlyVolumes(v *state.View, a *api.App) iter.Seq[*api.VolumeRecord] {
+	return func(yield func(*api.VolumeRecord) bool) {
+		if v.Format() < state.FormatVolumes || a.Deleting {
+			return
+		}
+		for _, r := range v.Volumes(a.Name) {
+			spec, ok := v.Spec(v.TargetRelease(a), r.Service)
+			if ok && spec.Pinned() && spec.Backups >= 0 && r.Resource == "" && !r.PerNode && len(r.Current.Used) > 0 &&
+				!yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// nextOfVolume returns when a record needs its next backup.
+func nextOfVolume(r *api.VolumeRecord) time.Time {
+	if r.BackedUp.IsZero() {
+		return NextTurn(r.Key(), "", r.Current.Created)
+	}
+	due, failed := NextTurn(r.Key(), "", r.BackedUp), 0
+	for failed < len(r.Backups) && (!r.Backups[failed].Status.Kept() || r.Backups[failed].Torn) {
+		failed++
+	}
+	if failed > 0 && failed <= triesMax && r.BackingUp() == nil {
+		due = steps.Sooner(due, r.Backups[0].Ended.Add(retryDelay))
+	}
+	return due
+}

@@ -1,0 +1,73 @@
+package troubles
+
+import (
+	"fmt"
+
+	"slipway/api"
+	"slipway/server/steps/backups"
+)
+
+// volumeBackups finds the volumes of services whose last backup is not proved, or whose last proved one is too old.
+func (s *search) volumeBackups(a *api.App) {
+	for r := range backups.NightlyVolumes(s.v, a) {
+		name, since := s.v.VolumeName(r), r.Current.Created
+		last, good := lastVolumeBackups(r)
+		newest := "there is no proved backup"
+		if good != nil {
+			since, newest = good.Created, fmt.Sprintf("the newest proved backup is %s of %s", good.ID, stamp(good.Created))
+		}
+		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,
+			Next: []string{command(a.Name, "volumes", "backups"), command(a.Name, "volumes", "backup", name)}}
+		what, late := "backup of the volumes of "+r.Name(), s.Now.Sub(since) > backupAge
+		switch {
+		case s.v.LossOf(r) != nil: // that has a trouble of its own
+			continue
+		case last != nil && last.Status != api.BackupProved:
+			t.State, t.Since, t.Urgent = string(last.Status), last.Ended, late || last.Status == api.BackupDamaged
+			if t.Summary = fmt.Sprintf("the last %s is %s", what, last.Status); last.Status == api.BackupFailed {
+				t.Summary = fmt.Sprintf("the last %s has failed", what)
+			}
+			t.Evidence = []string{fmt.Sprintf("backup %s%s", last.ID, AfterColon(last.Message))}
+		case late && (last != nil || r.BackingUp() == nil):
+			t.State, t.Summary, t.Since, t.Urgent = "late", "the "+what+" is late", since.Add(backupAge), true
+		default:
+			continue
+		}
+		t.Evidence = append(t.Evidence, newest)
+		s.add(t)
+	}
+}
+
+// lastVolumeBackups returns the last backup that has ended, and the newest proved one.
+func lastVolumeBackups(r *api.VolumeRecord) (last, proved *api.VolumeBackup) {
+	for i := range r.Backups {
+		b := &r.Backups[i]
+		if b.Status != api.BackupRunning && last == nil {
+			last = b
+		}
+		if b.Status == api.BackupProved {
+			return last, b
+		}
+	}
+	return last, nil
+}
+
+// stuckVolumes finds the data that cannot leave a draining node.
+func (s *search) stuckVolumes(a *api.App) {
+	for _, r := range s.v.Volumes(a.Name) {
+		n, ok := s.v.Node(r.Current.Node)
+		if !ok || !n.Draining {
+			continue
+		}
+		why := s.v.Stuck(r)
+		if why == "" {
+			continue
+		}
+		s.add(api.Trouble{
+			Kind: api.TroubleVolume, App: a.Name, Object: s.v.VolumeName(r), State: "stuck", Evidence: []string{why},
+			Summary: fmt.Sprintf("the data of %s cannot leave node %s, which is draining", r.Name(), n.Name),
+			Advice:  "It goes on running there, and the rack tries again. Do not remove the node.",
+			Next:    []string{command(a.Name, "volumes", "move", s.v.VolumeName(r))},
+		})
+	}
+}

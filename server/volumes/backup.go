@@ -1,0 +1,172 @@
+package volumes
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"slipway/api"
+	"slipway/internal/filetree"
+	"slipway/raftstore/state"
+)
+
+// runBackup makes and proves the backup that a record asks for, and records the result. It begins anew what an earlier
+// leader has not finished.
+func (r *runner) runBackup(ctx context.Context, record *api.VolumeRecord) {
+	b := *record.BackingUp()
+	open := func(now *api.VolumeRecord) bool { return now.BackingUp() != nil && now.BackingUp().ID == b.ID }
+	err := inTurn(ctx, r.backups, func() error {
+		if d, err := r.shelf(record.ID).read(ctx, b.ID); err == nil {
+			b = d.Backup
+			return nil
+		}
+		now, ok := r.Store.View().Volume(record.App, record.ID) // it may have moved while it waited
+		if !ok {
+			return api.NotFound("volume", string(record.ID), nil)
+		}
+		d := &description{Backup: b, List: api.NewIDs(r.Rand()).Suffix()}
+		err := r.while(ctx, now, open, []api.NodeID{now.Current.Node},
+			func(ctx context.Context) error { return r.create(ctx, now, d) })
+		if err != nil {
+			return err
+		}
+		r.prove(ctx, now, open, d)
+		if d.Backup.Ended = r.Now(); ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err := r.shelf(record.ID).describe(ctx, d); err != nil {
+			return err
+		}
+		b = d.Backup
+		return nil
+	})
+	if err != nil {
+		b.Status, b.Message, b.Ended = api.BackupFailed, failure(err), r.Now()
+	}
+	r.end(ctx, state.EndVolumeBackup{App: record.App, Volume: record.ID, Backup: b})
+}
+
+// create stores what has changed in the volumes of a record, and their list.
+func (r *runner) create(ctx context.Context, record *api.VolumeRecord, d *description) error {
+	s, began, b := r.shelf(record.ID), r.Now(), &d.Backup
+	b.Volumes, b.Paths = record.Current.Used, pathsOf(r.Store.View(), record)
+	packs, err := s.packs(ctx)
+	if err != nil {
+		return err
+	}
+	free, err := r.Vault.Free()
+	if err != nil {
+		return err
+	}
+	conn, end, err := r.connect(ctx, record.Current.Node, filetree.Request{
+		Job: filetree.Backup, Directory: directoryOf(record, record.Current), Volumes: b.Volumes, Packs: packs,
+	})
+	if err != nil {
+		return err
+	}
+	defer end()
+	s.sendLast(ctx, record, conn)
+	if err := conn.Say(filetree.Note{}); err != nil {
+		return err
+	}
+	summary, err := s.receive(ctx, conn, d, free)
+	b.Files, b.Size, b.Frozen, b.Torn, d.Packs = summary.Files, summary.Size, summary.Frozen, summary.Torn, summary.Packs
+	b.Took = r.Now().Sub(began)
+	return err
+}
+
+// pathsOf returns where processes see each volume of a record.
+func pathsOf(v *state.View, record *api.VolumeRecord) []string {
+	paths := make([]string, len(record.Current.Used))
+	if spec, ok := v.SpecFor(record.Key()); ok {
+		for _, volume := range spec.Volumes {
+			if i := slices.Index(record.Current.Used, volume.Directory(record.Slot)); i >= 0 && volume.Kept() {
+				paths[i] = volume.Path
+			}
+		}
+	}
+	return paths
+}
+
+// sendLast sends the list of the last backup, unless a damaged one came after it: nobody knows which packs are good
+// then. Its errors do not matter, because an agent that gets no whole list sends all files.
+func (s shelf) sendLast(ctx context.Context, record *api.VolumeRecord, to io.Writer) {
+	i := slices.IndexFunc(record.Backups,
+		func(b api.VolumeBackup) bool { return b.Status.Kept() || b.Status == api.BackupDamaged })
+	if i < 0 || !record.Backups[i].Status.Kept() {
+		return
+	}
+	d, err := s.read(ctx, record.Backups[i].ID)
+	if err != nil {
+		return
+	}
+	if list, err := s.open(ctx, s.list(d)); err == nil {
+		_, _ = io.Copy(to, list)
+		list.Close()
+	}
+}
+
+// receive stores the packs and the list that an agent sends. They may take half of what is free, because the state of
+// the rack is on the same disk.
+func (s shelf) receive(
+	ctx context.Context, conn *filetree.Conn, d *description, free api.Bytes,
+) (none filetree.Summary, err error) {
+	for {
+		next, err := conn.Hear()
+		if err != nil {
+			return none, err
+		}
+		name := s.pack(next.Pack)
+		if next.Summary != nil {
+			name = s.list(d)
+		}
+		f, err := s.vault.Put(ctx, name, conn)
+		if err == nil {
+			_, err = conn.Hear()
+		}
+		switch d.Backup.Added += f.Size; {
+		case err != nil:
+			return none, err
+		case d.Backup.Added > free/2:
+			return none, api.Errorf(api.CodeExhausted,
+				"a backup may take half of what is free on the disk of a server, which has %s; free space there, or keep fewer with the key backups",
+				free)
+		case next.Summary != nil:
+			return *next.Summary, nil
+		}
+	}
+}
+
+// prove restores a backup beside its volumes, and gives it its status. If the node cannot do that, the leader still reads
+// all of it, to find damage.
+func (r *runner) prove(ctx context.Context, record *api.VolumeRecord, open func(*api.VolumeRecord) bool, d *description) {
+	s, b := r.shelf(record.ID), &d.Backup
+	err := r.while(ctx, record, open, []api.NodeID{record.Current.Node}, func(ctx context.Context) error {
+		conn, end, err := r.connect(ctx, record.Current.Node, filetree.Request{Job: filetree.Prove,
+			Directory: directoryOf(record, record.Current), Volumes: b.Volumes, Size: filetree.Space(b.Files, b.Size)})
+		if err != nil {
+			return err
+		}
+		defer end()
+		return s.unpack(ctx, d, "", conn)
+	})
+	if err != nil && !filetree.IsDamaged(err) {
+		if found := s.check(ctx, d); filetree.IsDamaged(found) {
+			err = found
+		}
+	}
+	switch {
+	case filetree.IsDamaged(err):
+		b.Status, b.Message = api.BackupDamaged, failure(err)
+	case b.Torn:
+		b.Status, b.Message = api.BackupUntried, tornMessage
+	case err != nil:
+		b.Status, b.Message = api.BackupUntried, failure(fmt.Errorf("it could not be restored for a test: %w", err))
+	default:
+		b.Status = api.BackupProved
+	}
+}
+
+const tornMessage = "its files are not of one moment, so a database among them may be broken: " +
+	"processes kept starting, or more had changed than can be read while they are frozen; back up at a quieter time"

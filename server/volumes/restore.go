@@ -1,0 +1,124 @@
+package volumes
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/internal/filetree"
+	"slipway/raftstore/state"
+)
+
+// nodeMax is how long a restore waits for a node.
+const nodeMax = 10 * time.Minute
+
+// runRestore does the restore that a record asks for, and records the result.
+func (r *runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
+	into := record.Restore.Into.Directory
+	open := func(now *api.VolumeRecord) bool { return now.RestoringFiles() && now.Restore.Into.Directory == into }
+	err := errLeader
+	if files := record.Restore.Files; files.Started.IsZero() {
+		err = r.while(ctx, record, open, nil, func(ctx context.Context) error {
+			select {
+			case <-r.adopted:
+			case <-ctx.Done():
+			}
+			return r.restoreOnAnyNode(ctx, record, open)
+		})
+	} else if !files.Stopped.IsZero() {
+		err = fmt.Errorf("%w, when the path may have been replaced already", err)
+	}
+	r.end(ctx, state.EndFileRestore{App: record.App, Volume: record.ID, Into: into, Failure: failure(err)})
+}
+
+// restoreOnAnyNode waits until a node can take a restore, and does it there. It has no turn while it waits.
+func (r *runner) restoreOnAnyNode(ctx context.Context, asked *api.VolumeRecord, open func(*api.VolumeRecord) bool) error {
+	for began := r.Now(); ; {
+		var node api.NodeID
+		whyNot := ""
+		err := inTurn(ctx, r.restores, func() error {
+			v := r.Store.View()
+			record, ok := v.Volume(asked.App, asked.ID)
+			if !ok || !open(record) {
+				return nil // ctx is about to end
+			}
+			if node, whyNot = v.RestoreNode(record); whyNot != "" {
+				return nil
+			}
+			return r.while(ctx, record, open, []api.NodeID{node},
+				func(ctx context.Context) error { return r.restore(ctx, record, node) })
+		})
+		switch {
+		case err != nil || node != "":
+			return err
+		case r.Now().Sub(began) > nodeMax:
+			return fmt.Errorf("no node took it for %s: %s", nodeMax, whyNot)
+		}
+		if err := sleep(ctx, again); err != nil {
+			return err
+		}
+	}
+}
+
+// restore sends the files of a backup to a node.
+func (r *runner) restore(ctx context.Context, record *api.VolumeRecord, node api.NodeID) error {
+	into := record.Restore.Into.Directory
+	if err := r.propose(ctx, state.StartFileRestore{App: record.App, Volume: record.ID, Into: into, Node: node}); err != nil {
+		return err
+	}
+	record, ok := r.Store.View().Volume(record.App, record.ID)
+	if !ok || !record.RestoringFiles() {
+		return api.Errorf(api.CodeConflict, "it was ended")
+	}
+	s := r.shelf(record.Restore.Files.Volume)
+	d, err := s.read(ctx, record.Restore.Backup)
+	if err != nil {
+		return err
+	}
+	if record.Restore.Files.Path != "" {
+		return r.replace(ctx, record, s, d)
+	}
+	conn, end, err := r.connect(ctx, node, filetree.Request{
+		Job: filetree.Restore, Directory: directoryOf(record, record.Restore.Into), Volumes: d.Backup.Volumes,
+		Size: filetree.Space(d.Backup.Files, d.Backup.Size),
+	})
+	if err != nil {
+		return err
+	}
+	defer end()
+	return s.unpack(ctx, d, "", conn)
+}
+
+// replace restores one path into the generation in use. The service stops only while it is renamed into its place.
+func (r *runner) replace(ctx context.Context, record *api.VolumeRecord, s shelf, d *description) error {
+	path, err := d.Backup.Locate(record.Restore.Files.Path)
+	if err != nil {
+		return err
+	}
+	size, err := s.measure(ctx, d, path)
+	if err != nil {
+		return err
+	}
+	volume, _, _ := strings.Cut(path, "/")
+	conn, end, err := r.connect(ctx, record.Current.Node, filetree.Request{
+		Job: filetree.Replace, Directory: directoryOf(record, record.Current), Volumes: []string{volume}, Path: path,
+		Size: size,
+	})
+	if err != nil {
+		return err
+	}
+	defer end()
+	if err := s.unpack(ctx, d, path, conn); err != nil {
+		return err
+	}
+	stop := state.PauseFileRestore{App: record.App, Volume: record.ID, Into: record.Restore.Into.Directory}
+	if err := r.pause(ctx, record, stop, func() error { return nil }); err != nil {
+		return err
+	}
+	if err := conn.Ask(filetree.Note{}); err != nil {
+		return fmt.Errorf("%w, when the path may have been replaced already", err)
+	}
+	return nil
+}
