@@ -160,6 +160,7 @@ func TestADatabaseComesBackAfterItsNodeIsLost(t *testing.T) {
 	_, saved := r.written(5)
 	r.backUp()
 	_, last := r.written(saved)
+	r.Await("the last row in the archive", time.Minute, r.archivedUpTo(time.Now()))
 	lost := r.volume("database").Current
 	r.check(r.nodeNamed(lost.NodeName).PowerOff())
 	began := time.Now()
@@ -170,8 +171,8 @@ func TestADatabaseComesBackAfterItsNodeIsLost(t *testing.T) {
 	first, _ := r.written(0)
 	t.Logf("%s after the loss, row %d is written; %d were there before the backup, %d after it",
 		time.Since(began).Round(time.Second), first, saved, last)
-	if first <= saved {
-		t.Errorf("the writer went on with row %d, and the backup has at least %d", first, saved)
+	if first <= last {
+		t.Errorf("the writer went on with row %d, and the archive has at least %d", first, last)
 	}
 	if now := r.volume("database").Current; now.Node == lost.Node {
 		t.Errorf("the database is on %+v", now)
@@ -330,4 +331,12 @@ func (r *rack) reboot(node *rig.Part, change func() error) {
 		now, err := r.Node(r.T.Context(), node.Name())
 		return fmt.Sprint(now.Node, err), err == nil && now.Node.BootID != before.Node.BootID
 	})
+}
+
+// archivedUpTo returns the condition that the database can be restored to a time.
+func (r *rack) archivedUpTo(at time.Time) func() (string, bool) {
+	return func() (string, bool) {
+		a, err := r.Client.Archive(r.T.Context(), ledgerApp, "database")
+		return fmt.Sprint(a, err), err == nil && a.Latest().After(at)
+	}
 }

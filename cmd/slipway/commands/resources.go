@@ -102,7 +102,7 @@ func (s CLI) describeResource(
 	if r.Usage, err = rack.Usage(ctx, app, r); err != nil {
 		return err
 	}
-	if r.Archive, err = archiveOf(ctx, rack, app, &r); err != nil {
+	if r.Archive, err = describeArchive(ctx, rack, app, &r); err != nil {
 		return err
 	}
 	return s.Print(r, func() error {

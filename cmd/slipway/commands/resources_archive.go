@@ -50,7 +50,7 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 	}
 	for _, layout := range []string{"2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04"} {
 		for _, zone := range []string{"", " UTC", "Z07:00", " Z07:00", "Z0700", " Z0700", "Z07", " Z07"} {
-			if t, err := time.Parse(layout+zone, text); err == nil && t.Year() > 1 && t.Year() < 9999 {
+			if t, err := time.Parse(layout+zone, text); err == nil && t.UTC().Year() > 1 && t.UTC().Year() <= 9999 {
 				return t.UTC(), nil
 			}
 		}
@@ -106,8 +106,8 @@ func (r restore) toPoint(ctx context.Context, from api.ResourceName, m api.When,
 	})
 }
 
-// archiveOf returns the archive of a resource; nil if it has none.
-func archiveOf(ctx context.Context, rack *client.Client, app api.AppName, r *api.ResourceInfo) (*api.Archive, error) {
+// describeArchive returns the archive of a resource; nil if it has none.
+func describeArchive(ctx context.Context, rack *client.Client, app api.AppName, r *api.ResourceInfo) (*api.Archive, error) {
 	if !hasArchive(r.Type) || r.Service == "" && r.Status != "detached" {
 		return nil, nil
 	}

@@ -103,3 +103,16 @@ func TestWhatIsNotBackedUp(t *testing.T) {
 		}
 	}
 }
+
+func TestASchedule(t *testing.T) {
+	st, _ := database(t, api.ServiceSpec{
+		Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}, BackupSchedule: "30 */6 * * *",
+	})
+	due := noon.Add(30 * time.Minute)
+	if cmds, wake := Step(st.View(), state.Everything(), steps.Input{Now: noon}); len(cmds) != 0 || !wake.Equal(due) {
+		t.Errorf("%d commands, and it looks again at %s", len(cmds), wake)
+	}
+	if cmds, _ := Step(st.View(), state.Everything(), steps.Input{Now: due, IDs: api.NewIDs(1)}); len(cmds) != 1 {
+		t.Errorf("%d commands when it is due", len(cmds))
+	}
+}

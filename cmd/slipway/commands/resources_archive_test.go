@@ -1,0 +1,49 @@
+package commands
+
+import (
+	"testing"
+	"time"
+
+	"slipway/api"
+)
+
+var noonOfMay = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
+
+var moments = map[string]string{
+	"2026-05-04 09:12":              "2026-05-04 09:12:00 UTC",
+	" 2026-05-04 09:12:30.25 UTC ":  "2026-05-04 09:12:30.25 UTC",
+	"2026-05-04T09:12:30Z":          "2026-05-04 09:12:30 UTC",
+	"2026-05-04 11:12 +02:00":       "2026-05-04 09:12:00 UTC",
+	"2026-05-04 11:12:30.123456+02": "2026-05-04 09:12:30.123 UTC",
+	"90s ago":                       "2026-05-04 11:58:30 UTC",
+	"":                              "",
+	"2026-05-04":                    "",
+	"2026-05-04 09:12 CEST":         "", // abbreviations are ambiguous
+	"2026-02-30 09:12":              "",
+	"-5m ago":                       "",
+	"0001-01-01 00:00":              "", // would mean the latest moment
+}
+
+func TestMoments(t *testing.T) {
+	for text, want := range moments {
+		if at, err := parseMoment(text, noonOfMay); (err != nil) != (want == "") || err == nil && api.FormatMoment(at) != want {
+			t.Errorf("%q is read as %s, %v", text, at, err)
+		}
+	}
+}
+
+// FuzzMoments: what the CLI prints can be typed back.
+func FuzzMoments(f *testing.F) {
+	for text := range moments {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		at, err := parseMoment(text, noonOfMay)
+		if err != nil {
+			return
+		}
+		if again, err := parseMoment(api.FormatMoment(at), noonOfMay); err != nil || !again.Equal(at.Truncate(time.Millisecond)) {
+			t.Errorf("%q is %s, and then %s, %v", text, at, again, err)
+		}
+	})
+}

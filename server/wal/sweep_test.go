@@ -1,0 +1,68 @@
+package wal
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// viewed is a store that only has a view.
+type viewed struct {
+	Store
+	*state.State
+}
+
+func (v viewed) View() *state.View { return v.State.View() }
+
+// TestSweep: an archive goes when its app is purged, and not because a state that was restored does not know it.
+func TestSweep(t *testing.T) {
+	a, st, now := newArchive(t), state.New(), hour(30)
+	apply := func(cmds ...state.Command) {
+		t.Helper()
+		for _, cmd := range cmds {
+			if r := st.Apply(st.View().Index()+1, state.Entry{At: now, Command: cmd}); r.Err != nil {
+				t.Fatalf("%s: %v", cmd.Type(), r.Err)
+			}
+		}
+	}
+	spec := api.ServiceSpec{Name: "resource-db", Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
+	apply(state.RaiseFormat{To: state.FormatVolumes}, state.CreateApp{App: api.App{Name: "shop"}},
+		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
+		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
+		state.BeginRestore{Key: api.ServiceKey{App: "shop", Service: spec.Name}, Point: &api.Point{}, Suffix: "known"})
+	for _, id := range []string{"VKNOWN", "VNEWER"} {
+		for _, f := range archived().days(1, proved).files {
+			_, err := a.vault.Put(t.Context(), root+"/"+id+strings.TrimPrefix(f.Name, "f"), strings.NewReader(""))
+			a.check(err)
+		}
+	}
+	s := newSweeper(New(Config{Store: viewed{State: st}, Vault: a.vault, Now: func() time.Time { return now }}))
+	left := func(want string) {
+		t.Helper()
+		s.look(st.View())
+		a.check(s.sweep(t.Context()))
+		files, err := a.vault.List(t.Context(), root)
+		a.check(err)
+		got := ""
+		for _, f := range files {
+			if id := string(volumeOf(f)); !strings.Contains(got, id) {
+				got += id
+			}
+		}
+		if got != want {
+			t.Fatalf("the vault has %q, want %q", got, want)
+		}
+	}
+	left("VKNOWNVNEWER")
+	apply(state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
+	left("VKNOWNVNEWER")
+	for d := range st.View().DeletedApps() {
+		apply(state.PurgeApp{ID: d.ID})
+	}
+	left("VNEWER")
+	now = now.Add(7 * day)
+	left("")
+}
