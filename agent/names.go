@@ -38,6 +38,7 @@ func (l processNetworks) Remove(ctx context.Context, id api.ProcessID) error {
 // setNames sets the names that DNS answers, in this agent and in the secondary.
 func (n *Node) setNames(names map[string][]netip.AddrPort) {
 	n.names.Set(names)
+	defer n.resetConnections(names) // when the clients can find the new address
 	if n.dnsFailover != nil {
 		n.dnsFailover.Set(names)
 	}

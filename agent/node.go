@@ -91,6 +91,7 @@ type Node struct {
 	network     *network.Network
 	names       *dns.Server
 	dnsFailover *dns.Failover // nil without a secondary DNS server
+	databases   databaseAddresses
 	logs        *logs.Store
 	drains      *logdrains.Drains
 	history     *history.Store

@@ -15,6 +15,7 @@ const (
 	KindRun     Kind = "run"     // a one-off, never replaced
 	KindTimer   Kind = "timer"   // one run of a timer, never replaced
 	KindBuild   Kind = "build"   // an image build
+	KindStandby Kind = "standby" // a standby of a database; it becomes a KindService when it takes over
 	KindPurge   Kind = "purge"   // the removal of a deleted app's volumes; nothing runs
 )
 
@@ -131,7 +132,7 @@ const (
 )
 
 // Process is one container on one node. Of the fields before Desired, only Node and Grant change after it is created,
-// when a pending process is placed.
+// when a pending process is placed. Kind and Slot change when a standby and its primary swap roles.
 type Process struct {
 	ID      ProcessID   `json:"id"`
 	App     AppName     `json:"app"`
@@ -164,8 +165,10 @@ type Process struct {
 	Forced    bool      `json:"forced,omitempty"`
 	// Ready means that the process is healthy and that every router that sends it requests has acknowledged it.
 	Ready bool `json:"ready,omitempty"`
+	// Held means that it is the primary of a database, and that no client may reach it until its role is confirmed.
+	Held bool `json:"held,omitzero" since:"12"`
 	// Generation is the generation of the volumes that it got with its node. 0 means the first. It stands here to share
-	// eight bytes with the two flags.
+	// eight bytes with the flags.
 	Generation int32     `json:"generation,omitzero" since:"12"`
 	ReadyAt    time.Time `json:"ready_at,omitzero"`
 

@@ -16,6 +16,10 @@ type ResourceInfo struct {
 	Status string `json:"status"`
 	// URL is the URL for services; "" for callers who may not see environments.
 	URL string `json:"url,omitempty"`
+	// ReadURL leads to the standbys; "" like URL, and for a database without them.
+	ReadURL string `json:"read_url,omitempty"`
+	// Copies describes the standbys; nil for a resource that has none and should have none.
+	Copies *CopiesInfo `json:"copies,omitempty"`
 	// Service, Image, Process and Node describe what the rack runs for the resource; "" if it runs elsewhere.
 	Service ServiceName `json:"service,omitempty"`
 	Image   string      `json:"image,omitempty"`

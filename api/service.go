@@ -85,6 +85,8 @@ type ServiceSpec struct {
 
 	// Resource is the type of this backing service, such as "postgres"; "" for a service of the manifest.
 	Resource string `json:"resource,omitempty" since:"3"`
+	// Copies is how many copies a database has, with its primary; 0 means one, without standbys.
+	Copies int `json:"copies,omitzero" since:"12"`
 	// Hooks are the points of a deployment at which the service runs a command once.
 	Hooks []Hook `json:"hooks,omitempty" since:"3"`
 	// Rehearse gives each deployment of a new build a rehearsal.

@@ -9,6 +9,7 @@ type TroubleKind string
 const (
 	TroubleService     TroubleKind = "service"
 	TroubleDatabase    TroubleKind = "database" // a resource that the rack runs
+	TroubleStandby     TroubleKind = "standby"  // its object is the resource
 	TroubleNode        TroubleKind = "node"
 	TroubleServer      TroubleKind = "server"
 	TroubleDisk        TroubleKind = "disk"

@@ -25,6 +25,9 @@ type VolumeRecord struct {
 	// Current is the generation in use. Older are those that it replaced, newest first.
 	Current Generation   `json:"current"`
 	Older   []Generation `json:"older,omitempty"`
+	// Standbys are the other copies of a database. Replication is nil if it has never had one.
+	Standbys    []Standby    `json:"standbys,omitempty"`
+	Replication *Replication `json:"replication,omitempty"`
 	// Restore is the last restore; nil for none.
 	Restore *Restore `json:"restore,omitempty"`
 	// Archive is what the vault has of a Postgres database; nil for nothing.
@@ -58,6 +61,9 @@ func (r *VolumeRecord) Restoring() bool {
 // All returns the generations that have a directory on a node, the one in use first.
 func (r *VolumeRecord) All() []Generation {
 	all := append([]Generation{r.Current}, r.Older...)
+	for _, s := range r.Standbys {
+		all = append(all, s.Generation)
+	}
 	if r.Restoring() {
 		all = append(all, r.Restore.Into)
 	}

@@ -126,7 +126,9 @@ func (b resourceTemplate) url(host, password string) string {
 const resourceCPU = 100
 
 // resourceOptions are the options of resources that the rack runs.
-var resourceOptions = []string{"backups", "cpu", "history", "mem", "schedule", "settings", "storage", "version"}
+var resourceOptions = []string{
+	"backups", "copies", "cpu", "durable", "history", "mem", "schedule", "settings", "storage", "version",
+}
 
 // addResourceService creates the service that runs a resource. It belongs to the app, not to a release: releases that
 // describe it in the same way share its process.
@@ -157,6 +159,7 @@ func (l *loader) addResourceService(r *Resource) {
 		s.Spec.Volumes, s.Spec.Backups = []api.Volume{{Name: "data", Path: b.data}}, l.backups(r)
 		s.Spec.BackupSchedule, s.Spec.History = l.backupSchedule(r), l.history(r)
 	}
+	s.Spec.Copies = l.copies(r)
 	password := l.options.Passwords[r.Name]
 	if b.env != nil {
 		s.Env = b.env(password)

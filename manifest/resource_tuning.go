@@ -20,10 +20,16 @@ func Tune(spec *api.ServiceSpec, command []string, memory api.Bytes) (tuned []st
 	}
 	switch spec.Resource {
 	case "postgres", "postgis":
-		if mib >= 256 && mib <= 512 { // the default of 128 MB suits them
+		flags := []string{"postgres"}
+		if mib < 256 || mib > 512 { // the default of 128 MB suits the others
+			flags = append(flags, "-c", fmt.Sprintf("shared_buffers=%dMB", max(1, mib/4)))
+		}
+		if spec.Copies > 1 { // without it, a primary cannot be rewound
+			flags = append(flags, "-c", "wal_log_hints=on")
+		}
+		if len(flags) == 1 {
 			return command, nil
 		}
-		flags := []string{"postgres", "-c", fmt.Sprintf("shared_buffers=%dMB", max(1, mib/4))}
 		return slices.Concat(flags, command[min(1, len(command)):]), nil
 	case "mariadb":
 		env = map[string]string{"MARIADB_AUTO_UPGRADE": "1"}
@@ -63,7 +69,7 @@ var setting = regexp.MustCompile(`^([a-zA-Z][\w.-]*)=(?:'([^']*)'|([^\s']*))(?:\
 // rackSettings are those that the rack relies on to find a server and its data.
 var rackSettings = []string{
 	"appendonly", "bind", "bind_address", "config_file", "data_directory", "datadir", "dir", "listen_addresses", "port",
-	"requirepass", "skip_networking", "socket",
+	"primary_conninfo", "requirepass", "skip_networking", "socket", "synchronous_standby_names",
 }
 
 // withSettings adds the option settings of a resource to its command.

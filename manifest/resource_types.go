@@ -47,6 +47,11 @@ func Types() (all []Type) {
 			t.Options = append(t.Options,
 				Option{"history", strconv.Itoa(api.HistoryDefault), "how many days it can go back, to any second; 0 for none"})
 		}
+		if api.CanHaveStandbys(name) {
+			t.Options = append(t.Options,
+				Option{"copies", "", "how many copies a durable database has, with its primary"},
+				Option{"durable", "false", "run standbys on other nodes, with automatic failover"})
+		}
 		if b.setting != nil {
 			t.Options = append(t.Options, Option{"settings", "", "settings of the server, as NAME=VALUE with spaces between"})
 		}

@@ -136,6 +136,7 @@ func (l *loader) links(s *Service, n *tree.Node, m *Manifest) {
 		if given != "" {
 			links.Fill(s.Env, link.Env, given)
 		}
+		linkReads(s, m, name)
 	}
 }
 

@@ -166,6 +166,9 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 	for slot := range freeSlots(running, w.Count) {
 		h := d.historyOf(w.Release, slot)
 		switch at := retryAt(h); {
+		case spec.Resource != "" && switching(r.state, d.svc.Key):
+			waiting.hold(missing, "a standby takes over")
+			missing = 0
 		case d.singleton && d.alive > 0:
 			waiting.hold(missing, "the previous copy of a singleton has not ended yet")
 			missing = 0

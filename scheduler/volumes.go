@@ -84,3 +84,8 @@ func (s *search) suitsButForDrain(i int32) bool {
 	}
 	return short(m.free, s.sh.ask) == "" && !s.sh.lacksAddress(s.c, i) && s.sh.checkGrant(s.c, i) == refusal{}
 }
+
+// switching reports whether a standby is about to become the copy of a service.
+func switching(s State, k api.ServiceKey) bool {
+	return slices.ContainsFunc(s.RecordedVolumes(k), (*api.VolumeRecord).Switching)
+}

@@ -11,6 +11,7 @@ import (
 	"slipway/server/certificates"
 	"slipway/server/control"
 	"slipway/server/rehearsals"
+	"slipway/server/standbys"
 	"slipway/server/volumes"
 )
 
@@ -82,6 +83,11 @@ func (s *Server) term(ctx context.Context) error {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return l.run(ctx) })
+	group.Go(func() error {
+		return standbys.Run(ctx, standbys.Config{
+			Store: s.store, Agents: tunnels{s}, Secrets: control.NewSecrets(s.keyring), Rand: randomSeed, Log: s.cfg.Log,
+		})
+	})
 	group.Go(func() error { return s.control.RunFinisher(ctx) })
 	group.Go(func() error { return s.control.EndSessions(ctx) })
 	group.Go(func() error { return s.control.WatchTroubles(ctx) })

@@ -41,7 +41,9 @@ func newTable(names map[string][]netip.AddrPort) *table {
 			if e.Addr() != last {
 				last = e.Addr()
 				t.hosts[name] = append(t.hosts[name], ip)
-				t.owners[last] = label(ip) + "." + name
+				if own := label(ip) + "." + name; t.owners[last] == "" || len(own) < len(t.owners[last]) {
+					t.owners[last] = own // a database also has the name of its readers
+				}
 			}
 			if e.Port() != 0 {
 				t.ports[srv] = append(t.ports[srv], port{ip, e.Port(), label(ip) + "." + name})

@@ -169,6 +169,11 @@ func (c *checker) hosts() {
 
 func (c *checker) apps() {
 	for a := range c.v.Apps() {
+		for r := range c.v.Replicated(a.Name) {
+			if r.Replication != nil {
+				c.standbys(r)
+			}
+		}
 		for _, r := range c.v.Routes(a.Name) {
 			for _, t := range r.Targets {
 				if _, ok := c.v.Process(t.Process); !ok {

@@ -21,6 +21,8 @@ import (
 // transcript of its own.
 var byMachines = []Command{
 	NoteArchive{}, MarkArchive{},
+	AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
+	BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{}, // see standby_test.go
 	RegisterNode{}, UpdateProcesses{}, AckRoutes{}, ApplyPlan{}, SetWant{}, UpdateDeployment{}, SetRoutes{}, ChangeRoutes{}, SetReady{}, SetDesired{},
 	SetNodeStatus{}, StartBuild{}, Autoscale{}, Reap{}, PurgeApp{}, PutServer{}, PutHolding{}, RunTimer{}, PurgeService{},
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},

@@ -63,6 +63,8 @@ func Later() map[uint32][]Command {
 		FormatVolumes: {
 			PutRehearsal{},
 			NoteArchive{}, MarkArchive{},
+			AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
+			BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{},
 			ReportDisk{}, RefuseTwin{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},
 			BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{},

@@ -115,7 +115,7 @@ func core(s api.ServiceSpec) api.ServiceSpec {
 	s.Redirects, s.HTTP, s.Canary, s.Watch, s.Overlap, s.Rehearse = nil, nil, nil, 0, false, false
 	s.BackupSchedule, s.History = "", 0
 	s.Minimum, s.Maximum, s.Scale.Count, s.Scale.Min, s.Scale.Max = 0, 0, 0, 0, 0
-	s.Scale.Targets = nil
+	s.Scale.Targets, s.Copies = nil, 0
 	return s
 }
 
@@ -136,7 +136,7 @@ func (v *View) TargetRelease(a *api.App) api.ReleaseID {
 // nothing for the process, or else its own.
 func (v *View) EffectiveRelease(p *api.Process) api.ReleaseID {
 	a, ok := v.App(p.App)
-	if !ok || p.Kind != api.KindService || p.Desired != api.DesiredRun || !p.Live() {
+	if !ok || p.Kind != api.KindService && p.Kind != api.KindStandby || p.Desired != api.DesiredRun || !p.Live() {
 		return p.Release
 	}
 	if to := v.TargetRelease(a); v.SameProcesses(p.Release, to, p.Service) {

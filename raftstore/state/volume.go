@@ -74,6 +74,9 @@ func (c *change) saveVolume(r api.VolumeRecord) {
 	put(c, &c.volumes, key, &r)
 	set(c, &c.restoresOpen, r.Restoring(), key, key)
 	set(c, &c.volumesBusy, r.BackingUp() != nil || r.RestoringFiles() || r.Moving(), key, key)
+	if r.Replication != nil {
+		mark(&c.changes.Endpoints, r.Key()) // of its readers
+	}
 	c.changes.MarkService(r.Key())
 }
 
@@ -241,9 +244,10 @@ func (c *change) placeOnVolumes(p *api.Process) (reason string) {
 			return r.Paused()
 		case r.Current.Node == p.Node:
 			p.Generation = r.Current.Number
-			return ""
+			return c.placePrimary(r, p)
 		case r.Current.Node == "":
 			free = r.Current.Number
+			c.placePrimary(r, p) // no standby takes over from an empty volume
 		case !spec.Agent:
 			reason = "its volume is on node " + r.Current.NodeName
 		}

@@ -48,6 +48,8 @@ func (c *change) applyToVolumes(cmd Command) *api.Error {
 		return c.revertVolume(cmd)
 	case DropGeneration:
 		return c.dropGeneration(cmd)
+	case standbyCommand:
+		return c.changeStandbys(cmd)
 	case BeginRestore:
 		return c.beginRestore(cmd)
 	case NoteArchive:
@@ -69,10 +71,13 @@ func (c *change) volume(app api.AppName, id api.VolumeID) (api.VolumeRecord, *ap
 		return api.VolumeRecord{}, api.NotFoundSee("volume", string(id), nil, "slipway volumes -a "+string(app))
 	}
 	own := *r
-	own.Older = slices.Clone(r.Older)
 	own.Backups = slices.Clone(r.Backups)
 	if r.Move != nil {
 		own.Move = new(*r.Move)
+	}
+	own.Older, own.Standbys = slices.Clone(r.Older), slices.Clone(r.Standbys)
+	if r.Replication != nil {
+		own.Replication = new(*r.Replication)
 	}
 	if r.Restore != nil {
 		own.Restore = new(*r.Restore)
@@ -104,6 +109,7 @@ func (c *change) nextGeneration(r *api.VolumeRecord, suffix string) api.Generati
 // requests for their successor.
 func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 	old := r.Current
+	c.resetStandbys(r, reason)
 	for _, p := range slices.Collect(c.ProcessesOf(r.Key())) {
 		spec, ok := c.Spec(p.Release, p.Service)
 		switch {

@@ -138,6 +138,7 @@ func runRules() map[string]rule {
 		control + "ListServices":   read,
 		control + "ListResources":  read,
 		control + "DeleteResource": admin,
+		control + "ForceFailover":  admin,
 		control + "MoveResource":   deploy,
 		control + "ListBackups":    read,
 		control + "CreateBackup":   deploy,

@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/remote"
 )
 
 // restoreMax limits a restore.
@@ -177,20 +178,9 @@ func hasCopyOn(v *state.View, k api.ServiceKey, node api.NodeID) bool {
 	return false
 }
 
-// whileLive returns a context that ends with a process. The streams to a node without power would wait much longer.
+// whileLive returns a context that ends with a process.
 func (r *Runner) whileLive(ctx context.Context, id api.ProcessID) (context.Context, func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		defer cancel()
-		for v, err := r.cfg.Store.View(), error(nil); err == nil; v, err = r.cfg.Store.Next(ctx, v.Index()) {
-			if p, ok := v.Process(id); !ok || !p.Live() {
-				return
-			}
-		}
-	}()
-	return ctx, func() { cancel(); <-done }
+	return remote.WhileLive(ctx, r.cfg.Store, id)
 }
 
 // shutDown stops the database that has loaded a backup, and waits for its end, which ends ctx. One that was killed may

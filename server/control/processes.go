@@ -282,6 +282,8 @@ func (s *Server) commands(ctx context.Context, v *state.View) func(*api.Process)
 		switch p.Kind {
 		case api.KindBuild:
 			return fmt.Sprintf("build %s", p.Build)
+		case api.KindStandby:
+			return "standby"
 		case api.KindTimer:
 			return "timer " + string(p.Run.Timer)
 		case api.KindRun:

@@ -37,7 +37,7 @@ func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 	for i := range m.Resources {
 		info := resourceInfo(v, a, &m.Resources[i])
 		if !s.cfg.Callers.CanExec(ctx) {
-			info.URL = ""
+			info.URL, info.ReadURL = "", ""
 		}
 		if spec := sharedResource(v, a); spec != nil && spec.Name == info.Service {
 			if info.Apps, _, err = s.visibleAppsUsing(ctx, v, api.ServiceKey{App: a.Name, Service: spec.Name}); err != nil {
@@ -75,6 +75,11 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 	for p := range v.LiveOf(key) {
 		if p.Kind == api.KindService && p.Ready {
 			info.Status, info.Process, info.Node = "running", p.ID, processInfo(v, p).Node
+		}
+	}
+	for _, record := range v.RecordedVolumes(key) {
+		if info.Copies = v.CopiesOf(record); info.Copies != nil {
+			info.ReadURL = r.ReadURL()
 		}
 	}
 	for _, b := range v.Backups(a.Name, info.Service) {

@@ -98,6 +98,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 			return api.Assignment{}, err
 		}
 	}
+	addStandby(v, p, &a)
 	err = addGeneration(v, p, &a)
 	return a, err
 }

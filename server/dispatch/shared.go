@@ -67,6 +67,7 @@ func (d *sharedDocs) write() (moved bool, named, peers int) {
 	}
 	for k := range stale.Endpoints {
 		d.names.set(nameOf(k), endpoints(v, k))
+		d.nameReaders(v, k)
 	}
 	for id := range stale.Nodes {
 		d.peer(v, id)
@@ -105,6 +106,7 @@ func (d *sharedDocs) nameAll(v *state.View) {
 		name := nameOf(s.Key)
 		delete(gone, name)
 		d.names.set(name, endpoints(v, s.Key))
+		delete(gone, d.nameReaders(v, s.Key))
 	}
 	for name := range gone {
 		d.names.set(name, nil)

@@ -15,7 +15,8 @@ const evictionGap = 10
 // way, and for a service whose new copies start before the old ones stop.
 func NoSuccessor(v *state.View, svc *api.Service, spec *api.ServiceSpec, release api.ReleaseID) string {
 	scale := svc.Scaled(spec.Scale)
-	if !spec.Pinned() || scale.Count == 0 || !spec.Alone(scale.Count) && !spec.Stateful() {
+	if !spec.Pinned() || scale.Count == 0 || !spec.Alone(scale.Count) && !spec.Stateful() ||
+		Switches(v, svc.Key, spec) {
 		return ""
 	}
 	for q := range v.LiveOf(svc.Key) {

@@ -41,6 +41,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).oversizedVolumes,
 	(*search).volumes,
 	(*search).stuckVolumes,
+	(*search).standbys,
 	(*search).backups,
 	(*search).archives,
 	(*search).volumeBackups,

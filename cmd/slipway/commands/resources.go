@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -55,7 +56,7 @@ func (s CLI) resourcesCommand() *cobra.Command {
 			Run:     s.withResource(s.enterResource),
 		}),
 		s.exportResourceCommand(), s.importResourceCommand(), s.copyResourceCommand(), s.moveResourceCommand(),
-		s.proxyResourceCommand(),
+		s.proxyResourceCommand(), s.failoverCommand(),
 		s.deleteResourceCommand(), s.backupResourceCommand(), s.backupsCommand(), s.restoreResourceCommand(),
 	)
 	return c
@@ -109,7 +110,7 @@ func (s CLI) describeResource(
 		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "Status", r.Status, "Waits for",
 			r.Waiting, "Image", r.Image,
 			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL, "Backup", s.backupLine(r.Backup)},
-			append(s.archiveLines(r.Archive), usageLines(r.Usage)...)...)...)
+			slices.Concat(s.archiveLines(r.Archive), copiesLines(r), usageLines(r.Usage))...)...)
 	})
 }
 

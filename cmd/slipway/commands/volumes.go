@@ -91,6 +91,9 @@ func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 	default:
 		add(v.Current, "current")
 	}
+	for _, standby := range v.Standbys {
+		add(standby.Generation, "standby, "+string(standby.Status))
+	}
 	for _, g := range v.Older {
 		if g.Unfinished {
 			add(g, "being deleted")

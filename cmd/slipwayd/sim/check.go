@@ -82,6 +82,8 @@ func (w *World) checkData(on *node, p *proc) {
 // data returns the name of the data that only one process may use at a time, "" for none.
 func (p *proc) data() string {
 	switch {
+	case p.a.Spec.Copies > 1:
+		return fmt.Sprintf("generation %d of %s of %s", p.generation, p.a.Service, p.a.App)
 	case p.a.Kind != api.KindService:
 	case p.a.Spec.Stateful():
 		return fmt.Sprintf("copy %d of %s of %s", p.a.Slot, p.a.Service, p.a.App)

@@ -47,6 +47,8 @@ type proc struct {
 	l      agent.Local
 	acting agent.Action
 	sent   string // the last status that was queued
+	// generation is that of its volumes.
+	generation int32
 }
 
 // now is the node's clock.
@@ -255,7 +257,7 @@ func (n *node) sync(v *state.View) {
 		named[p.ID] = true
 		mine := n.procs[p.ID]
 		if mine == nil {
-			mine = &proc{}
+			mine = &proc{generation: max(1, p.Generation)}
 			n.procs[p.ID] = mine
 		}
 		mine.a = api.Assignment{Process: p.ID, App: p.App, Service: p.Service, Kind: p.Kind, Slot: p.Slot, Release: p.Release,
@@ -409,6 +411,9 @@ func (n *node) done(p *proc, act agent.Action, b Behaviour) {
 
 // scheduleBehaviour lets a started process become healthy, or crash.
 func (n *node) scheduleBehaviour(p *proc) {
+	if p.a.Spec.Copies > 1 {
+		return // the model of Postgres does that, see postgres_test.go
+	}
 	b := n.w.behaviour(&p.a)
 	if p.a.Kind == api.KindTimer {
 		n.exit(p, timerDuration(p.a.Run.Timer), 0)

@@ -258,8 +258,8 @@ func (r *run) blackout() {
 	}
 }
 
-// settle ends all faults, promotes good releases, and checks that the rack converges.
-func (r *run) settle() {
+// calm ends all faults.
+func (r *run) calm() {
 	w := r.w
 	w.note("calm")
 	w.Heal()
@@ -283,6 +283,12 @@ func (r *run) settle() {
 		w.Submit("ann", state.UpdateNode{Node: n.id, Draining: &drain}, nil)
 	}
 	w.Run(10 * time.Second)
+}
+
+// settle ends all faults, promotes good releases, and checks that the rack converges.
+func (r *run) settle() {
+	w := r.w
+	r.calm()
 	for i, a := range r.apps {
 		w.Submit("ann", state.SetScale{Key: api.ServiceKey{App: a, Service: "web"}}, nil)
 		w.deploy(a, good, r.spec(i))

@@ -15,13 +15,13 @@ import (
 type Assigned struct {
 	ID      api.ProcessID
 	Desired api.Desired
-	// Transient means that the process is not a copy of a service that is meant to keep running.
+	// Transient means that the process is not a copy of a service, or a standby, that is meant to keep running.
 	Transient bool
 }
 
 // AssignedOf returns what the node of a process has to do with it.
 func AssignedOf(p *api.Process) Assigned {
-	return Assigned{p.ID, p.Desired, p.Kind != api.KindService || p.Desired != api.DesiredRun}
+	return Assigned{p.ID, p.Desired, p.Kind != api.KindService && p.Kind != api.KindStandby || p.Desired != api.DesiredRun}
 }
 
 // Member is what a set has of each process.

@@ -120,7 +120,7 @@ func (p *pass) process(q *api.Process) {
 // process stays ready while it is healthy and in the table: a new router loads the whole table before its first
 // request.
 func (p *pass) isReady(q *api.Process) bool {
-	if q.Observed.State != api.StateRunning || q.Observed.Health != api.HealthHealthy {
+	if q.Observed.State != api.StateRunning || q.Observed.Health != api.HealthHealthy || q.Held {
 		return false
 	}
 	if q.Kind != api.KindService {

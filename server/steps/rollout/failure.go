@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
 
@@ -30,7 +31,7 @@ type failureCounts struct {
 
 // failure returns why a deployment has failed, or nil if it can still succeed.
 func (p *pass) failure(d *api.Deployment) *api.Failure {
-	if f := p.irreplaceable(d); f != nil {
+	if f := cmp.Or(p.irreplaceable(d), p.standbyFailure(d)); f != nil {
 		return f
 	}
 	t := failureCounts{map[api.ServiceName]int{}, map[string]int{}, map[api.ServiceName]int{}}
@@ -66,6 +67,26 @@ func (p *pass) irreplaceable(d *api.Deployment) *api.Failure {
 		}
 		if why := steps.NoSuccessor(p.v, svc, spec, d.Release); why != "" {
 			return &api.Failure{Service: name, Reason: fmt.Sprintf("%s cannot be replaced and keeps running: %s", name, why)}
+		}
+	}
+	return nil
+}
+
+// standbyFailure returns a failure if standbys do not start with what the deployment changes of their database. The
+// primary has not been touched then.
+func (p *pass) standbyFailure(d *api.Deployment) *api.Failure {
+	for r := range p.v.Replicated(p.app.Name) {
+		bad := 0
+		primary, serves := p.v.Serving(r)
+		for q := range p.v.ProcessesOf(r.Key()) {
+			if !serves || q.Kind != api.KindStandby || q.Release != d.Release || q.Created.Before(d.Created) ||
+				!state.Crashed(q) || !q.Observed.Healthy.IsZero() || q.LowersLimits() ||
+				p.v.SameProcesses(primary.Release, q.Release, q.Service) {
+				continue
+			}
+			if bad++; bad >= badEndsMax {
+				return newFailure(q, fmt.Sprintf("a standby of %s does not start: %s", r.Name(), state.LastWords(q)))
+			}
 		}
 	}
 	return nil

@@ -121,6 +121,9 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		return svc.Want, false
 	}
 	t := p.tally(svc, of)
+	if (t.old > 0 || t.fresh == 0) && steps.Switches(p.v, svc.Key, spec) {
+		return svc.Want, false // a standby takes over, see package standbys
+	}
 	if t.old > t.leaving && steps.NoSuccessor(p.v, svc, spec, release) != "" {
 		return svc.Want, false
 	}

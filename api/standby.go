@@ -1,0 +1,122 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// StandbyStatus says what a standby counts for.
+type StandbyStatus string
+
+// The statuses of a standby.
+const (
+	// StandbyCloning copies the primary. What its directory had before is deleted.
+	StandbyCloning StandbyStatus = "cloning"
+	// StandbyRewinding was the primary. It undoes what the new primary does not have.
+	StandbyRewinding StandbyStatus = "rewinding"
+	// StandbyBehind has data, but no commit waits for it, and a failover does not need it.
+	StandbyBehind StandbyStatus = "behind"
+	// StandbySync may acknowledge commits.
+	StandbySync StandbyStatus = "sync"
+	// StandbyLeaving acknowledges no more commits, but may still be the only standby with an earlier one.
+	StandbyLeaving StandbyStatus = "leaving"
+)
+
+// Standby is a copy of a Postgres database that follows its primary, on another node.
+type Standby struct {
+	Generation
+	Status StandbyStatus `json:"status"`
+	// Process is its newest process; "" before the first. Failures is how many in a row have failed before that one.
+	Process  ProcessID `json:"process,omitempty"`
+	Failures int       `json:"failures,omitempty"`
+	// Problem says why it does not follow, or only slowly; "" if nothing is known.
+	Problem string `json:"problem,omitempty"`
+}
+
+// Counts reports whether it may have commits that no other standby has. A failover must hear from all of these.
+func (s *Standby) Counts() bool { return s.Status == StandbySync || s.Status == StandbyLeaving }
+
+// Joining reports whether its data cannot be used yet.
+func (s *Standby) Joining() bool { return s.Status == StandbyCloning || s.Status == StandbyRewinding }
+
+// Replication is what the rack knows about a database that has had standbys.
+type Replication struct {
+	// Revision rises with each change of the roles. The settings of every copy follow from it alone, and a copy never goes
+	// back to those of an older one. Confirmed is the last revision that the primary was seen to obey.
+	Revision  uint64 `json:"revision"`
+	Confirmed uint64 `json:"confirmed,omitempty"`
+	// Primary is the newest process on the generation in use, and Served the last one that clients could reach.
+	Primary ProcessID `json:"primary,omitempty"`
+	Served  ProcessID `json:"served,omitempty"`
+	// Safe means that every acknowledged commit is on a standby that Counts. Since is when that last changed.
+	Safe  bool      `json:"safe,omitempty"`
+	Since time.Time `json:"since"`
+	// Switch is in progress; nil for none. Aborted is when one was last given up.
+	Switch  *Switch   `json:"switch,omitempty"`
+	Aborted time.Time `json:"aborted,omitzero"`
+	// Problem says why the primary does not take its settings; "" if it does.
+	Problem string `json:"problem,omitempty"`
+}
+
+// Switch is the replacement of a primary by a standby. Until it ends, no primary starts.
+type Switch struct {
+	Reason string    `json:"reason"`
+	Since  time.Time `json:"since"`
+	// To is the standby that a planned switch is for; 0 in a failover.
+	To int32 `json:"to,omitempty"`
+	// Forced means that an admin accepts the loss of commits.
+	Forced bool `json:"forced,omitempty"`
+}
+
+// Switching reports whether a standby is about to become the primary.
+func (r *VolumeRecord) Switching() bool { return r.Replication != nil && r.Replication.Switch != nil }
+
+// Standby returns the standby with the number of a generation; nil for none.
+func (r *VolumeRecord) Standby(number int32) *Standby {
+	if i := slices.IndexFunc(r.Standbys, func(s Standby) bool { return s.Number == number }); i >= 0 {
+		return &r.Standbys[i]
+	}
+	return nil
+}
+
+// ExitWasPrimary is the exit code of a standby whose directory is that of a primary. The servers have then been restored
+// to an earlier state, and it may have the newest data.
+const ExitWasPrimary = 66
+
+// LowersLimits reports whether a standby has ended because a limit such as max_connections is lower than that of the
+// primary. Postgres allows that only if the primary restarts first.
+func (p *Process) LowersLimits() bool {
+	return slices.ContainsFunc(p.Observed.Lines.All(), func(line string) bool {
+		return strings.Contains(line, "is a lower setting than on the")
+	})
+}
+
+// CanHaveStandbys reports whether a type of resource can have standbys.
+func CanHaveStandbys(kind string) bool { return kind == "postgres" || kind == "postgis" }
+
+// Reads returns the name that leads to the standbys of the resource that runs as this service.
+func (n ServiceName) Reads() ServiceName { return n + "-read" }
+
+// Zone returns the part of the rack that a node may fail with: its label zone, or else its zone at EC2; "" for none.
+func (n *Node) Zone() string { return cmp.Or(n.Labels["zone"], n.Attributes["ec2.zone"]) }
+
+// CopiesInfo describes the copies of a database that should have standbys, or has some.
+type CopiesInfo struct {
+	// Wanted is how many copies the manifest asks for, with the primary.
+	Wanted   int           `json:"wanted"`
+	Standbys []StandbyInfo `json:"standbys"`
+	// Safe means that a failover would lose no acknowledged commit, and could begin now. Otherwise Why says why not.
+	Safe bool   `json:"safe"`
+	Why  string `json:"why,omitempty"`
+}
+
+// StandbyInfo describes a standby.
+type StandbyInfo struct {
+	Node    string        `json:"node"`
+	Zone    string        `json:"zone,omitempty"`
+	Status  StandbyStatus `json:"status"`
+	Process ProcessID     `json:"process,omitempty"`
+	Problem string        `json:"problem,omitempty"`
+}

@@ -1,0 +1,88 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// copiesLines formats the standbys of a database, as names and values.
+func copiesLines(r api.ResourceInfo) []string {
+	if r.Copies == nil {
+		return nil
+	}
+	lines := []string{"Read URL", r.ReadURL, "Copies", fmt.Sprintf("%d of %d", len(r.Copies.Standbys)+1, r.Copies.Wanted)}
+	for _, one := range r.Copies.Standbys {
+		text := fmt.Sprintf("%s, on node %s", one.Status, one.Node)
+		if one.Zone != "" {
+			text += " in zone " + one.Zone
+		}
+		lines = append(lines, "Standby", strings.TrimSuffix(text+": "+shell.OneLine(one.Problem), ": "))
+	}
+	if r.Copies.Safe {
+		return append(lines, "Failover", "ready")
+	}
+	return append(lines, "Failover", "not possible: "+r.Copies.Why)
+}
+
+func (s CLI) failoverCommand() *cobra.Command {
+	force, yes := false, false
+	c := s.NewCommand(shell.Command{
+		Use: "failover RESOURCE --force", Short: "Let a standby take over although commits may be lost",
+		Args: shell.Between(1, 1),
+		Long: "The rack fails over by itself when that loses no commit. If it waits for a node that is gone for good, this\n" +
+			"lets the standby that is furthest take over. Commits that only the absent copies have are lost. Should\n" +
+			"their nodes come back, their data is kept for a day. Only admins may do this.",
+		Example: "  slipway resources failover database --force",
+		Run: func(ctx context.Context, args []string) error {
+			if !force {
+				return shell.Usage("a failover that loses nothing needs no command; to accept a loss, add --force")
+			}
+			rack, v, err := s.findVolume(ctx, args[0], func(v *api.VolumeStatus) bool { return len(v.Standbys) > 0 })
+			if err != nil {
+				return err
+			}
+			if !yes {
+				if shell.Terminal(s.In) == nil {
+					return shell.Usage("a forced failover of %s may lose commits; to confirm, add --yes", v.Name())
+				}
+				if err := s.Confirm(ctx, fmt.Sprintf("Fail %s of %s over, and perhaps lose commits?", v.Name(), v.App)); err != nil {
+					return err
+				}
+			}
+			return s.forceFailover(ctx, rack, v)
+		},
+	})
+	c.Flags().BoolVar(&force, "force", false, "accept that commits may be lost")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+// forceFailover forces a failover, and waits until the new primary serves.
+func (s CLI) forceFailover(ctx context.Context, rack *client.Client, v api.VolumeStatus) error {
+	err := s.Step("Failing "+v.Name()+" over", func() (string, error) {
+		record, err := rack.ForceFailover(ctx, v.App, v.ID)
+		if err != nil {
+			return "", err
+		}
+		began := s.Now()
+		v, err = s.awaitVolume(ctx, rack, &record, func(now *api.VolumeStatus) (bool, error) {
+			if !now.Switching() && now.Current.Number == record.Current.Number {
+				return false, api.Errorf(api.CodeConflict, "no standby of %s has taken over; see: slipway events -a %s",
+					now.Name(), now.App)
+			}
+			return now.AwaitStart(now.Ready, s.Now().Sub(began))
+		})
+		return "the primary is on node " + v.Current.NodeName, err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(v.VolumeRecord, shell.Nothing)
+}

@@ -1,0 +1,170 @@
+package standbys
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"slipway/api"
+	"slipway/server/remote"
+	"slipway/server/steps/standbys"
+)
+
+// askMax limits a question to a server, and orderMax any other order. That may wait for a checkpoint, or for replay.
+const (
+	askMax   = 3 * time.Second
+	orderMax = 10 * time.Minute
+)
+
+// copies carries out orders for the copies of one database.
+type copies struct {
+	cfg Config
+	// life ends the sessions. These stay open between questions, so that a server with too many clients still answers.
+	life     context.Context
+	mu       sync.Mutex
+	sessions map[api.ProcessID]session
+}
+
+type session struct {
+	*pgconn.PgConn
+	end context.CancelFunc
+}
+
+// carryOut carries out an order.
+func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer {
+	ctx, cancel := context.WithTimeout(ctx, orderMax)
+	defer cancel()
+	var a standbys.Answer
+	var err error
+	switch o.Kind {
+	case standbys.Poll:
+		a, err = c.poll(ctx, o)
+	case standbys.Listen:
+		var rows [][][]byte
+		rows, err = c.ask(ctx, o.Process, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'")
+		a.Streams = len(rows) > 0
+	case standbys.Join:
+		var login bytes.Buffer
+		if err = remote.Shell(ctx, c.cfg.Agents, o.Primary, script("invite", o), nil, &login); err == nil {
+			err = remote.Shell(ctx, c.cfg.Agents, o.Process, script("join", o), &login, nil)
+		}
+	default:
+		a, err = c.run(ctx, o)
+	}
+	if err != nil {
+		a.Problem = err.Error()
+	}
+	return a
+}
+
+// functions has what role.sh calls for each kind of order.
+var functions = map[standbys.Kind]string{
+	standbys.Lead: "lead", standbys.Follow: "take", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
+}
+
+// run carries out an order with a script.
+func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, err error) {
+	var out bytes.Buffer
+	err = remote.Shell(ctx, c.cfg.Agents, o.Process, script(functions[o.Kind], o), nil, &out)
+	number, garbled := strconv.ParseUint(strings.TrimSpace(out.String()), 10, 64)
+	if exit, ok := errors.AsType[*remote.ExitError](err); ok && exit.Code == exitNewer {
+		return standbys.Answer{Newer: number}, errors.New("it has newer roles")
+	}
+	if err != nil || o.Kind != standbys.Fence {
+		return a, err
+	}
+	if garbled != nil {
+		return a, fmt.Errorf("read the position of the standby: %w", garbled)
+	}
+	return standbys.Answer{Position: standbys.Position(number)}, nil
+}
+
+// pollQuery returns a row for each sender, and then one for the primary.
+const pollQuery = `SELECT substr(application_name, 9), coalesce(flush_lsn - '0/0', 0), sync_priority > 0
+FROM pg_stat_replication WHERE usename = 'slipway_standby' AND application_name ~ '^slipway_[0-9]{1,9}$';
+SELECT current_setting('synchronous_standby_names'), pg_current_wal_flush_lsn() - '0/0', true`
+
+func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer, err error) {
+	rows, err := c.ask(ctx, o.Process, pollQuery)
+	for i, row := range rows {
+		position, garbled := strconv.ParseUint(string(row[1]), 10, 64)
+		if err = errors.Join(err, garbled); i == len(rows)-1 {
+			a.Obeys, a.Position = string(row[0]) == waitsFor(o), standbys.Position(position)
+			break
+		}
+		number, garbled := strconv.ParseInt(string(row[0]), 10, 32)
+		err = errors.Join(err, garbled)
+		a.Senders = append(a.Senders,
+			standbys.Sender{Standby: int32(number), Flushed: standbys.Position(position), Sync: string(row[2]) == "t"})
+	}
+	return a, err
+}
+
+// ask returns the rows of the statements of a query.
+func (c *copies) ask(ctx context.Context, p *api.Process, query string) (rows [][][]byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	s, err := c.session(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	results, err := s.Exec(ctx, query).ReadAll()
+	if err != nil {
+		s.end()
+		return nil, err
+	}
+	for _, r := range results {
+		rows = append(rows, r.Rows...)
+	}
+	c.keep(p.ID, s)
+	return rows, nil
+}
+
+// session takes the session with a process, or opens one.
+func (c *copies) session(ctx context.Context, p *api.Process) (session, error) {
+	c.mu.Lock()
+	s, open := c.sessions[p.ID]
+	delete(c.sessions, p.ID)
+	c.mu.Unlock()
+	if open {
+		return s, nil
+	}
+	release, ok := c.cfg.Store.View().Release(p.Release)
+	if !ok {
+		return s, api.NotFound("release", string(p.Release), nil)
+	}
+	secrets, err := c.cfg.Secrets.Release(release)
+	if err != nil {
+		return s, err
+	}
+	login := remote.LoginOf(secrets.Services[p.Service].Env)
+	login.Parameters = map[string]string{"role": "none", "statement_timeout": "0"}
+	life, end := context.WithCancel(c.life)
+	defer context.AfterFunc(ctx, end)()
+	conn, err := remote.Postgres(life, c.cfg.Agents, p, login)
+	if err != nil {
+		end()
+	}
+	return session{conn, end}, err
+}
+
+// keep keeps a session for the next question, and ends those of processes that have ended.
+func (c *copies) keep(id api.ProcessID, s session) {
+	v := c.cfg.Store.View()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for other, open := range c.sessions {
+		if p, ok := v.Process(other); other == id || !ok || !p.Live() {
+			open.end()
+			delete(c.sessions, other)
+		}
+	}
+	c.sessions[id] = s
+}

@@ -1,0 +1,46 @@
+# This is the command of a standby. Its arguments are its status, and those of the server.
+status=$1
+shift
+trap 'exit 0' INT TERM
+# aside runs a command so that a signal ends the wait for it.
+aside() { "$@" & wait $!; }
+
+as_owner() {
+	owner=$(stat -c %U "$data")
+	if test "$(id -u)" != 0; then "$@"
+	elif command -v gosu >/dev/null; then gosu "$owner" "$@"
+	elif command -v su-exec >/dev/null; then su-exec "$owner" "$@"
+	else su -s /bin/sh -c 'PATH=$0; exec "$@"' -- "$owner" "$PATH" "$@"
+	fi
+}
+
+join() {
+	until test -e /tmp/slipway-join; do aside sleep 0.1; done
+	read -r revision primary </tmp/slipway-join
+	PGPASSWORD=$(cut -d : -f 5 /tmp/slipway-join.pass)
+	export PGPASSWORD
+	source="host=$primary user=slipway_standby dbname=postgres connect_timeout=5 tcp_user_timeout=20000 keepalives_idle=5"
+	if test "$status" = rewinding; then
+		rm -rf "$data/postmaster.pid" "$data/standby.signal" "$data"/pg_replslot/*
+		aside as_owner pg_rewind -D "$data" --source-server "$source" || fail 'error: it cannot be rewound'
+	else
+		# What is here goes only when the primary answers.
+		aside psql -X -qAt -c 'SELECT 1' "$source" >/dev/null || fail 'error: the primary cannot be reached'
+		rm -rf "$data"/* "$data"/.[!.]* || exit 1
+		aside pg_basebackup -D "$data" -d "$source" --checkpoint fast --wal-method stream --no-manifest --no-password || exit 1
+	fi
+	unset PGPASSWORD
+	rm -f "$data/slipway-standby.conf"
+	put "$data/slipway-standby.pass" </tmp/slipway-join.pass
+	install_role "$revision" </tmp/slipway-join.conf
+	put "$data/standby.signal" </dev/null
+	rm -f /tmp/slipway-join*
+}
+
+case $status in cloning | rewinding) join ;; esac
+test -e "$data/standby.signal" || {
+	echo 'error: these data are those of a primary, which the servers have forgotten; see docs/standbys.md' >&2
+	exit 66
+}
+trap - INT TERM
+exec docker-entrypoint.sh "$@"

@@ -1,0 +1,252 @@
+package standbys
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+)
+
+const (
+	// awayMax is how long the node of a standby may be down before another node gets one.
+	awayMax = 2 * time.Minute
+	// stuckMax is how long a standby that runs may take nothing before it is cloned anew, and rewindMax how long one may
+	// rewind. failuresMax is how often one may fail to start.
+	stuckMax    = 30 * time.Second
+	rewindMax   = 30 * time.Minute
+	failuresMax = 3
+	// doublingsMax limits the wait after failures: to about four minutes.
+	doublingsMax = 8
+)
+
+// start starts the process of a standby that has none. One that must join waits for a primary.
+func (p *pass) start() state.Command {
+	_, serves := p.v.Serving(p.r)
+	for i := range p.r.Standbys {
+		s := &p.r.Standbys[i]
+		if p.wanted == 0 || s.Joining() && !serves || p.v.InUse(p.r, s.Generation) {
+			continue
+		}
+		if q, _ := p.v.StandbyProcess(s); q != nil && state.Crashed(q) && s.Failures > 0 && q.Release == p.release &&
+			!p.over(q.Created, time.Second<<min(s.Failures, doublingsMax)) {
+			continue
+		}
+		switch why := steps.NoRoom(p.v, s.Node, p.spec, api.Amount{}); {
+		case why == "":
+			return state.StartStandby{Database: p.db, Standby: s.Number, Process: p.in.IDs.Process(), Release: p.release}
+		case why != s.Problem:
+			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: why}
+		}
+	}
+	return nil
+}
+
+// rest stops the standbys of a database that is not meant to run, after its primary.
+func (p *pass) rest() state.Command {
+	if p.wanted > 0 || p.v.InUse(p.r, p.r.Current) {
+		return nil
+	}
+	for i := range p.r.Standbys {
+		if q, _ := p.v.StandbyProcess(&p.r.Standbys[i]); q != nil && q.Live() && q.Desired == api.DesiredRun {
+			return state.StopProcess{Process: q.ID, Reason: "its database has stopped"}
+		}
+	}
+	return nil
+}
+
+// repair clones a standby anew that cannot follow: the primary no longer has the WAL that it needs, it has gone another
+// way, or its data are damaged.
+func (p *pass) repair() state.Command {
+	primary, serves := p.v.Serving(p.r)
+	if !serves || !p.fresh() {
+		return nil
+	}
+	for i := range p.r.Standbys {
+		s, reason := &p.r.Standbys[i], ""
+		q, up := p.v.StandbyProcess(s)
+		switch at := p.progressOf(s.Number, p.in.Now); {
+		case q == nil || s.Counts() || s.Status == api.StandbyCloning:
+		case s.Status == api.StandbyRewinding:
+			if q.Live() && p.in.Now.Sub(q.Created) > rewindMax {
+				reason = "it could not be rewound"
+			}
+		case up:
+			if c, ok := p.done(q.ID, Follow, p.x.Revision); ok && !p.sends(s.Number) &&
+				p.in.Now.Sub(at.moved) > stuckMax && p.in.Now.Sub(c.answered) > stuckMax {
+				reason = "it cannot follow the primary"
+			}
+		case state.Crashed(q) && s.Failures+1 >= failuresMax && q.Observed.ExitCode != api.ExitWasPrimary &&
+			p.v.SameProcesses(q.Release, primary.Release, q.Service):
+			reason = state.LastWords(q)
+		}
+		if reason != "" {
+			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyCloning, Reason: reason}
+		}
+	}
+	return nil
+}
+
+// unfit returns why a standby should be on another node; "" if it may stay.
+func (p *pass) unfit(s *api.Standby) string {
+	q, _ := p.v.StandbyProcess(s)
+	switch n, known := p.v.Node(s.Node); {
+	case !known:
+		return "its node was removed"
+	case n.Draining:
+		return "node " + n.Name + " is draining"
+	case n.Status == api.NodeDown && p.over(n.Since, awayMax):
+		return "its node is down"
+	case n.Status != api.NodeDown && (q == nil || !q.Live()) && p.spec != nil &&
+		steps.NoRoom(p.v, s.Node, p.spec, api.Amount{}) != "" && !p.v.InUse(p.r, s.Generation):
+		return "its node cannot run it"
+	}
+	return ""
+}
+
+// fit returns the standbys that may stay where they are.
+func (p *pass) fit() (all []*api.Standby) {
+	for i := range p.r.Standbys {
+		if s := &p.r.Standbys[i]; p.unfit(s) == "" {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// needed returns how many standbys there should be on nodes that can keep them. One more takes the place of a primary
+// that must leave its node.
+func (p *pass) needed() int {
+	if n, ok := p.v.Node(p.r.Current.Node); ok && n.Draining && p.wanted > 1 {
+		return p.wanted
+	}
+	return p.wanted - 1
+}
+
+// surplus returns a standby that is not needed; nil for none. It stays until those that replace it count. One on a node
+// that is away stays if no other node can take its place, because it may come back.
+func (p *pass) surplus() *api.Standby {
+	if p.wanted == 0 {
+		return nil
+	}
+	fit, counted := p.fit(), 0
+	for _, s := range fit {
+		if s.Status == api.StandbySync {
+			counted++
+		}
+	}
+	replaced := counted >= p.needed()
+	for i := range p.r.Standbys {
+		s := &p.r.Standbys[i]
+		n, known := p.v.Node(s.Node)
+		if p.unfit(s) != "" && (replaced || !known || n.Draining && counted == len(fit) && p.home() == nil) {
+			return s
+		}
+	}
+	if !replaced || len(fit) <= p.needed() {
+		return nil
+	}
+	return slices.MinFunc(fit, func(a, b *api.Standby) int {
+		return cmp.Or(cmp.Compare(p.worth(a), p.worth(b)), cmp.Compare(a.Number, b.Number))
+	})
+}
+
+// worth orders standbys by how much they would be missed.
+func (p *pass) worth(s *api.Standby) int {
+	switch n, _ := p.v.Node(s.Node); {
+	case s.Status != api.StandbySync:
+		return 0
+	case p.inZone(n.Zone()) > 1:
+		return 1
+	}
+	return 2
+}
+
+// drop deletes a standby that is not needed, after it has left.
+func (p *pass) drop() state.Command {
+	s := p.surplus()
+	if _, serves := p.v.Serving(p.r); s == nil || !serves || !p.fresh() {
+		return nil
+	}
+	reason := cmp.Or(p.unfit(s), "the database has enough copies")
+	switch s.Status {
+	case api.StandbySync:
+		return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyLeaving, Reason: reason}
+	case api.StandbyLeaving:
+		return nil
+	}
+	return state.DropStandby{Database: p.db, Standby: s.Number, Reason: reason}
+}
+
+// add gives a database a standby that it lacks.
+func (p *pass) add() state.Command {
+	if primary, serves := p.v.Serving(p.r); !serves || !primary.Ready || len(p.fit()) >= p.needed() ||
+		len(p.r.Current.Used) == 0 {
+		return nil
+	}
+	if n := p.home(); n != nil {
+		return state.AddStandby{Database: p.db, Node: n.ID, Suffix: p.in.IDs.Suffix()}
+	}
+	return nil
+}
+
+// home returns the node for another standby: in the zone with the fewest copies, the one with the most free memory. It
+// is nil if no node has room.
+func (p *pass) home() (best *api.Node) {
+	free := func(n *api.Node) api.Bytes { return n.Available().Sub(p.v.Used(n.ID).Amount).Memory }
+	for n := range p.v.Nodes() {
+		if state.HasCopyOn(p.r, n.ID) || n.DiskAtLeast(api.DiskNearlyFull) ||
+			steps.NoRoom(p.v, n.ID, p.spec, api.Amount{}) != "" {
+			continue
+		}
+		if best == nil || cmp.Or(cmp.Compare(p.inZone(n.Zone()), p.inZone(best.Zone())), cmp.Compare(free(best), free(n))) < 0 {
+			best = n
+		}
+	}
+	return best
+}
+
+// inZone counts the copies in a zone that stay there.
+func (p *pass) inZone(zone string) (count int) {
+	nodes := []api.NodeID{p.r.Current.Node}
+	for _, s := range p.fit() {
+		nodes = append(nodes, s.Node)
+	}
+	for _, id := range nodes {
+		if n, ok := p.v.Node(id); ok && !n.Draining && n.Zone() == zone {
+			count++
+		}
+	}
+	return count
+}
+
+// renew restarts one standby at a time that the release changes, or that is older than a requested restart.
+func (p *pass) renew() state.Command {
+	if !p.fresh() || p.wanted == 0 {
+		return nil
+	}
+	var next state.Command
+	for i := range p.r.Standbys {
+		s := &p.r.Standbys[i]
+		q, up := p.v.StandbyProcess(s)
+		switch {
+		case s.Counts() && (!up || !p.sends(s.Number)):
+			return nil
+		case next != nil || q == nil || !q.Live() || q.Desired != api.DesiredRun || p.outdated(q) == "":
+		case up && steps.NoRoom(p.v, s.Node, p.spec, q.Ask) == "" && !p.failing():
+			next = state.StopProcess{Process: q.ID, Reason: p.outdated(q)}
+		}
+	}
+	return next
+}
+
+// failing reports whether a standby does not get going with the release. Then the others are left alone.
+func (p *pass) failing() bool {
+	primary, _ := p.lead()
+	return p.outdated(primary) != "" && slices.ContainsFunc(p.r.Standbys, func(s api.Standby) bool {
+		q, up := p.v.StandbyProcess(&s)
+		return q != nil && !up && s.Failures > 0 && !p.v.SameProcesses(q.Release, primary.Release, q.Service)
+	})
+}

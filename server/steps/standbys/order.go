@@ -1,0 +1,65 @@
+package standbys
+
+import "slipway/api"
+
+// Kind says what an order does.
+type Kind string
+
+// The kinds of order. The first four give a copy the settings of a revision. They are on its disk when it answers, and
+// the settings of an older revision never replace them, however late their order arrives.
+const (
+	// Lead makes a copy the primary, which waits for one of the standbys in Sync.
+	Lead Kind = "lead"
+	// Follow makes a standby stream from Primary.
+	Follow Kind = "follow"
+	// Join lets a standby clone Primary or rewind to it, and then follow it.
+	Join Kind = "join"
+	// Fence cuts a standby off, and asks how far it has come.
+	Fence Kind = "fence"
+	// Poll asks the primary how far it and its standbys are.
+	Poll Kind = "poll"
+	// Listen asks a standby whether it streams.
+	Listen Kind = "listen"
+	// Checkpoint lets the primary write its buffers, so that it stops quickly.
+	Checkpoint Kind = "checkpoint"
+)
+
+// Order is something that a copy must do or tell.
+type Order struct {
+	Kind     Kind
+	Process  *api.Process
+	Revision uint64
+	// Standby is the number of the standby that gets it; 0 for the primary. Primary is the process to follow.
+	Standby int32
+	Primary *api.Process
+	// Sync are the standbys that may acknowledge commits; none means that the primary waits for nobody. Safe means that it
+	// has waited for standbys before. Alone means that the database has no standbys to keep WAL for.
+	Sync  []int32
+	Safe  bool
+	Alone bool
+}
+
+// Position is a position in the WAL.
+type Position uint64
+
+// Answer is the result of an order.
+type Answer struct {
+	// Problem says why it has failed; "" if it has not. Newer is the revision of the copy, if that is why.
+	Problem string
+	Newer   uint64
+	// Position is up to where the copy has the WAL on its disk. For Poll, it is read after the rest.
+	Position Position
+	// Obeys means that the primary has the settings of the order. Senders are its standbys that are connected.
+	Obeys   bool
+	Senders []Sender
+	// Streams means that a standby is connected to a primary.
+	Streams bool
+}
+
+// Sender is the connection of a primary to a standby.
+type Sender struct {
+	Standby int32
+	// Flushed is up to where the standby has the WAL on its disk. Sync means that it can acknowledge commits.
+	Flushed Position
+	Sync    bool
+}

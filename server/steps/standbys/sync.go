@@ -1,0 +1,90 @@
+package standbys
+
+import (
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+const (
+	// stepMax is how far a standby may be behind to be in step. lagMax is that for one that is worth a word.
+	stepMax = 3 * time.Second
+	lagMax  = time.Minute
+	// stallMax is how long commits wait for a standby that takes nothing.
+	stallMax = 10 * time.Second
+)
+
+// fresh reports whether the primary has just answered a poll for the revision.
+func (p *pass) fresh() bool {
+	_, up := p.lead()
+	c, ok := p.done(p.x.Primary, Poll, p.x.Revision)
+	return up && ok && p.in.Now.Sub(c.sent) < stepMax
+}
+
+// inStep reports whether a standby has what the primary had a moment ago.
+func (p *pass) inStep(s *api.Standby) bool {
+	_, up := p.v.StandbyProcess(s)
+	return up && p.in.Now.Sub(p.progressOf(s.Number, p.in.Now).caught) < stepMax
+}
+
+// confirm ends a change of roles, when each standby for which the primary waits has all that came before.
+func (p *pass) confirm() state.Command {
+	if p.x.Confirmed == p.x.Revision || p.marked != p.x.Revision || !p.fresh() {
+		return nil
+	}
+	for _, number := range p.sync() {
+		if !slices.ContainsFunc(p.polled.Senders, func(s Sender) bool {
+			return s.Standby == number && s.Sync && s.Flushed >= p.mark
+		}) {
+			return nil
+		}
+	}
+	return state.ConfirmStandbys{Database: p.db}
+}
+
+// leave lets commits go on without a standby that takes nothing. If it is the last one, no failover is possible
+// afterwards. So the primary must have answered since the standby went away: both may have lost their power.
+func (p *pass) leave() state.Command {
+	if !p.fresh() {
+		return nil
+	}
+	poll, _ := p.done(p.x.Primary, Poll, p.x.Revision)
+	for _, s := range p.r.Standbys {
+		reason := ""
+		switch n, known := p.v.Node(s.Node); {
+		case s.Status != api.StandbySync:
+		case !known:
+			reason = "its node was removed"
+		case n.Status == api.NodeDown && poll.sent.After(n.Since):
+			reason = "its node is down"
+		case poll.sent.Sub(p.progressOf(s.Number, p.in.Now).moved) >= stallMax:
+			reason = "it has taken nothing for " + stallMax.String()
+		}
+		if reason != "" {
+			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyLeaving, Reason: reason}
+		}
+	}
+	return nil
+}
+
+// enter lets standbys count: first for their data, and for commits when they are in step.
+func (p *pass) enter() state.Command {
+	for i := range p.r.Standbys {
+		s := &p.r.Standbys[i]
+		switch _, up := p.v.StandbyProcess(s); {
+		case up && s.Joining():
+			delete(p.progress, s.Number)
+			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyBehind}
+		case s.Status != api.StandbySync && p.fresh() && p.inStep(s) && p.surplus() != s && p.sends(s.Number):
+			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbySync}
+		}
+	}
+	return nil
+}
+
+// sends reports whether a standby was connected at the last poll.
+func (p *pass) sends(standby int32) bool {
+	return slices.ContainsFunc(p.polled.Senders, func(s Sender) bool { return s.Standby == standby })
+}

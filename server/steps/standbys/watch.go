@@ -1,0 +1,124 @@
+package standbys
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// Watch is what the leader knows about a database beside the state. The zero value knows nothing.
+type Watch struct {
+	calls map[callKey]*call
+	// primary is the process that the rest is about. reached is when it last answered a poll, or else when the leader
+	// began to wait for that.
+	primary api.ProcessID
+	reached time.Time
+	// polled is the answer to the last poll, and progress what the polls show of each standby.
+	polled   Answer
+	progress map[int32]*progress
+	// mark is where the primary was when it was first seen to obey the revision marked. Earlier commits may be on other
+	// standbys than those of the revision, or on none.
+	mark   Position
+	marked uint64
+}
+
+type callKey struct {
+	process api.ProcessID
+	kind    Kind
+}
+
+// call is the last order of a kind to a process. answered is zero while it is under way.
+type call struct {
+	revision       uint64
+	sent, answered time.Time
+	answer         Answer
+}
+
+// progress is what the polls of a primary show of a standby.
+type progress struct {
+	flushed Position
+	// moved is when it last had everything, or had more than before; at first, when the leader began to look.
+	moved time.Time
+	// caught is the last time at which it is known to have all that the primary had then; zero for never. It gets goalAt
+	// when the standby reaches goal.
+	caught, goalAt time.Time
+	goal           Position
+}
+
+// Answered takes the answer to an order of Step.
+func (w *Watch) Answered(o Order, a Answer, now time.Time) {
+	c := w.calls[callKey{o.Process.ID, o.Kind}]
+	if c == nil {
+		return // the process has ended
+	}
+	c.answered, c.answer = now, a
+	if o.Kind != Poll || o.Process.ID != w.primary || a.Problem != "" {
+		return
+	}
+	if now.Sub(w.reached) > unreachedMax { // nobody knows how the standbys did meanwhile
+		clear(w.progress)
+	}
+	w.reached, w.polled = now, a
+	for _, s := range a.Senders {
+		w.progressOf(s.Standby, now).note(s.Flushed, a.Position, now)
+	}
+	if a.Obeys && w.marked != o.Revision && !slices.ContainsFunc(a.Senders, func(s Sender) bool {
+		return s.Sync && !slices.Contains(o.Sync, s.Standby)
+	}) {
+		w.mark, w.marked = a.Position, o.Revision
+	}
+}
+
+func (w *Watch) progressOf(standby int32, now time.Time) *progress {
+	if w.progress[standby] == nil {
+		w.progress[standby] = &progress{moved: now}
+	}
+	return w.progress[standby]
+}
+
+// note records how far a standby and its primary are.
+func (p *progress) note(flushed, primary Position, now time.Time) {
+	if flushed > p.flushed || flushed >= primary {
+		p.moved = now
+	}
+	switch p.flushed = flushed; {
+	case flushed >= primary:
+		p.caught = now
+	case p.goalAt.IsZero():
+	case flushed >= p.goal:
+		p.caught = p.goalAt
+	default:
+		return
+	}
+	p.goal, p.goalAt = primary, now
+}
+
+// begin forgets what is about processes that have ended, or about another primary.
+func (w *Watch) begin(v *state.View, x *api.Replication, now time.Time) {
+	if w.calls == nil || w.primary != x.Primary {
+		calls := w.calls
+		if calls == nil {
+			calls = map[callKey]*call{}
+		}
+		*w = Watch{calls: calls, primary: x.Primary, reached: now, progress: map[int32]*progress{}}
+	}
+	maps.DeleteFunc(w.calls, func(k callKey, _ *call) bool {
+		p, ok := v.Process(k.process)
+		return !ok || !p.Live()
+	})
+}
+
+// last returns the last answer of a process to a kind of order, if that order was for a revision.
+func (w *Watch) last(id api.ProcessID, kind Kind, revision uint64) (*call, bool) {
+	c := w.calls[callKey{id, kind}]
+	return c, c != nil && c.revision == revision && !c.answered.IsZero()
+}
+
+// done is last for an order that has succeeded.
+func (w *Watch) done(id api.ProcessID, kind Kind, revision uint64) (*call, bool) {
+	c, ok := w.last(id, kind, revision)
+	return c, ok && c.answer.Problem == ""
+}

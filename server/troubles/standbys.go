@@ -1,0 +1,59 @@
+package troubles
+
+import (
+	"fmt"
+	"strings"
+
+	"slipway/api"
+)
+
+// standbys finds the databases that have fewer copies in step than they should, or that cannot fail over. It runs after
+// volumes, whose trouble says what to do about a lost primary.
+func (s *search) standbys(a *api.App) {
+	for r := range s.v.Replicated(a.Name) {
+		info := s.v.CopiesOf(r)
+		if info == nil || info.Wanted < 2 || len(r.Current.Used) == 0 {
+			continue
+		}
+		t := api.Trouble{Kind: api.TroubleStandby, App: a.Name, Object: r.Name(), Since: r.Current.Created,
+			Next: []string{command(a.Name, "resources", "info", r.Name())}}
+		good := 1
+		for _, one := range info.Standbys {
+			if one.Status == api.StandbySync && one.Problem == "" {
+				good++
+				continue
+			}
+			t.Evidence = append(t.Evidence,
+				strings.TrimSuffix(fmt.Sprintf("the standby on node %s is %s: %s", one.Node, one.Status, one.Problem), ": "))
+		}
+		if x := r.Replication; x != nil {
+			t.Since, t.Evidence = x.Since, append(t.Evidence, x.Problem)
+		}
+		if s.describeCopies(&t, r, info, good) {
+			s.add(t)
+		}
+	}
+}
+
+// describeCopies says what is wrong with the copies of a database, of which some are good, and whether anything is.
+func (s *search) describeCopies(t *api.Trouble, r *api.VolumeRecord, info *api.CopiesInfo, good int) bool {
+	_, serves := s.v.Serving(r)
+	joins := len(r.Standbys) > 0 && r.Standbys[0].Joining() && r.Standbys[0].Problem == ""
+	switch {
+	case len(r.Standbys) > 0 && !serves && !info.Safe:
+		t.State, t.Summary, t.Urgent = "waiting", "no standby of "+r.Name()+" can take over", true
+		t.Advice = "If what it waits for comes back, nothing is lost."
+	case len(r.Standbys) > 0 && !info.Safe && !joins:
+		t.State, t.Summary, t.Urgent = "unsafe", r.Name()+" cannot fail over", true
+	case good < info.Wanted || !info.Safe:
+		t.State, t.Summary = "short", fmt.Sprintf("%s has %d of %d copies", r.Name(), good, info.Wanted)
+	default:
+		return false
+	}
+	t.Evidence = append([]string{info.Why}, t.Evidence...)
+	if len(r.Standbys)+1 < info.Wanted {
+		t.Evidence = append(t.Evidence, "each copy needs a node of its own, with room for its cpu, mem and storage")
+		t.Advice = "Add nodes, or ask for fewer with the option copies."
+	}
+	return true
+}
