@@ -10,7 +10,7 @@ LDFLAGS  = -s -w -X main.version=$(VERSION)
 export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
-.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries data vm engine arm64 mutants generate reference fmt deb release audit
+.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries failover data vm engine arm64 mutants generate reference fmt deb release audit
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/install.md)
@@ -106,7 +106,7 @@ test: install lint race
 TOGETHER := $(shell expr $$(nproc) + 1)
 
 # What takes longest starts first, so that nothing runs alone at the end.
-LONG = ./e2e/cluster ./e2e/rack ./e2e/buildtest ./runtime/containerd ./e2e/chaos ./cmd/slipway
+LONG = ./e2e/cluster ./e2e/rack ./e2e/failover ./e2e/buildtest ./runtime/containerd ./e2e/chaos ./cmd/slipway
 
 # What runs many goroutines is tested under the race detector only; boltlog, which is slow there, both ways. Pure packages
 # have no goroutines that could race, and are several times slower there.
@@ -151,7 +151,7 @@ schemas: node
 
 ## sim: the control plane in virtual time, under faults
 sim:
-	$(GO) test -count=1 -timeout 60m -run 'TestFaults|TestSameSeed' ./cmd/slipwayd/sim -args -hours 1000
+	$(GO) test -count=1 -timeout 60m -run 'TestFaults|TestSameSeed|TestStandbys' ./cmd/slipwayd/sim -args -hours 1000 -ledgers 1000
 
 ## chaos: real servers under 5,000 faults; the histories of what their clients saw are checked
 chaos:
@@ -192,6 +192,10 @@ recoveries: node
 ## data: the long tests of what keeps data safe, on real databases
 data: node
 	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals' ./e2e/rack -args -rehearsals
+
+## failover: Postgres with standbys under 200 faults, and through drains, moves and a forced failover
+failover: node
+	$(GO) test -count=1 -timeout 120m -parallel 6 -v ./e2e/failover -args -faults 200 -racks 5 -all
 
 ## mutants: realistic bugs, each of which the simulator or a property has to find
 mutants:

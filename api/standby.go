@@ -81,8 +81,8 @@ func (r *VolumeRecord) Standby(number int32) *Standby {
 	return nil
 }
 
-// ExitWasPrimary is the exit code of a standby whose directory is that of a primary. The servers have then been restored
-// to an earlier state, and it may have the newest data.
+// ExitWasPrimary is the exit code of a standby whose directory is that of a primary. The servers have then been
+// restored to an earlier state, and it may have the newest data.
 const ExitWasPrimary = 66
 
 // LowersLimits reports whether a standby has ended because a limit such as max_connections is lower than that of the

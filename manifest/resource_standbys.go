@@ -16,8 +16,8 @@ const (
 	copiesMost    = 5
 )
 
-// copies returns how many copies a resource has; 0 for one. What is wrong with these options only warns, because they had
-// no effect in earlier versions.
+// copies returns how many copies a resource has; 0 for one. What is wrong with these options only warns, because they
+// had no effect in earlier versions.
 func (l *loader) copies(r *Resource) (n int) {
 	called, at := tree.Short(string(r.Name)), r.node.Get("options", "durable")
 	if text := r.Options["durable"]; text != "" {
@@ -65,7 +65,8 @@ func (r *Resource) ReadURL() string {
 	return strings.Replace(r.URL, "@"+string(name)+":", "@"+string(name.Reads())+":", 1)
 }
 
-// linkReads gives a service NAME_READ_URL of a resource, unless it declares that itself, or another resource has the name.
+// linkReads gives a service NAME_READ_URL of a resource, unless it declares that itself, or another resource has the
+// name.
 func linkReads(s *Service, m *Manifest, resource string) {
 	variable := envPrefix(resource) + "_READ_URL"
 	_, declared := s.Env[variable]

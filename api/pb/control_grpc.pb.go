@@ -47,6 +47,7 @@ const (
 	Control_BackUpVolume_FullMethodName               = "/slipway.v1.Control/BackUpVolume"
 	Control_DeleteVolumeBackup_FullMethodName         = "/slipway.v1.Control/DeleteVolumeBackup"
 	Control_RestoreVolume_FullMethodName              = "/slipway.v1.Control/RestoreVolume"
+	Control_ForceFailover_FullMethodName              = "/slipway.v1.Control/ForceFailover"
 	Control_ListDeleted_FullMethodName                = "/slipway.v1.Control/ListDeleted"
 	Control_UndeleteApp_FullMethodName                = "/slipway.v1.Control/UndeleteApp"
 	Control_ListDomains_FullMethodName                = "/slipway.v1.Control/ListDomains"
@@ -182,6 +183,7 @@ type ControlClient interface {
 	BackUpVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	DeleteVolumeBackup(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Empty, error)
 	RestoreVolume(ctx context.Context, in *RestoreVolumeRequest, opts ...grpc.CallOption) (*Document, error)
+	ForceFailover(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDeleted(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
 	UndeleteApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDomains(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -564,6 +566,16 @@ func (c *controlClient) RestoreVolume(ctx context.Context, in *RestoreVolumeRequ
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_RestoreVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ForceFailover(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ForceFailover_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1705,6 +1717,7 @@ type ControlServer interface {
 	BackUpVolume(context.Context, *VolumeRequest) (*Document, error)
 	DeleteVolumeBackup(context.Context, *VolumeRequest) (*Empty, error)
 	RestoreVolume(context.Context, *RestoreVolumeRequest) (*Document, error)
+	ForceFailover(context.Context, *VolumeRequest) (*Document, error)
 	ListDeleted(context.Context, *ListAppsRequest) (*Documents, error)
 	UndeleteApp(context.Context, *AppRequest) (*Document, error)
 	ListDomains(context.Context, *AppRequest) (*Documents, error)
@@ -1929,6 +1942,9 @@ func (UnimplementedControlServer) DeleteVolumeBackup(context.Context, *VolumeReq
 }
 func (UnimplementedControlServer) RestoreVolume(context.Context, *RestoreVolumeRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method RestoreVolume not implemented")
+}
+func (UnimplementedControlServer) ForceFailover(context.Context, *VolumeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForceFailover not implemented")
 }
 func (UnimplementedControlServer) ListDeleted(context.Context, *ListAppsRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeleted not implemented")
@@ -2651,6 +2667,24 @@ func _Control_RestoreVolume_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).RestoreVolume(ctx, req.(*RestoreVolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ForceFailover_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ForceFailover(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ForceFailover_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ForceFailover(ctx, req.(*VolumeRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -4556,6 +4590,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RestoreVolume",
 			Handler:    _Control_RestoreVolume_Handler,
+		},
+		{
+			MethodName: "ForceFailover",
+			Handler:    _Control_ForceFailover_Handler,
 		},
 		{
 			MethodName: "ListDeleted",

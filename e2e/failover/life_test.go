@@ -141,7 +141,7 @@ func TestCopiesLeaveTheirNodes(t *testing.T) {
 	r.intact()
 }
 
-// TestAStandbyThatCannotFollowIsClonedAnew: the primary has removed the WAL that it needs, or its disk is full.
+// TestAStandbyThatCannotFollowIsClonedAnew: the primary has removed the WAL that it needs.
 func TestAStandbyThatCannotFollowIsClonedAnew(t *testing.T) {
 	long(t)
 	r := start(t, 1, 3, "mem: 128, storage: 1, durable: true, settings: max_wal_size=32MB")

@@ -23,6 +23,11 @@ func storm(from string) Finder {
 	return Finder{"./cmd/slipwayd/sim", "^TestFaults$", "-seed " + from + " -tries 20"}
 }
 
+// ledger is storm for a database with standbys.
+func ledger(from string) Finder {
+	return Finder{"./cmd/slipwayd/sim", "^TestStandbys$", "-seed " + from + " -tries 200"}
+}
+
 // scenario runs one scenario in the simulator, with no faults except its own.
 func scenario(run string) Finder { return Finder{"./cmd/slipwayd/sim", "^" + run + "$", ""} }
 
@@ -164,6 +169,19 @@ var Mutants = []Mutant{
 		Finder{"./raftstore/state", "^TestARestoreSwitchesOnlyAtItsEnd$", ""}},
 	{"empty a database on the word of the servers", "agent/containers/expect.go", "if !exists(mark) {",
 		"if mark == \"\" {", Finder{"./agent/containers", "^TestOnlyAnUnfinishedFirstStartIsRemoved$", ""}},
+
+	// Standbys.
+	{"promote the standby that is behind", "server/steps/standbys/switch.go", "cmp.Compare(c.answer.Position, furthest)",
+		"cmp.Compare(furthest, c.answer.Position)", ledger("1")},
+	{"confirm standbys that lack commits", "server/steps/standbys/sync.go", "s.Sync && s.Flushed >= p.mark",
+		"s.Sync", ledger("1")},
+	{"forget a standby that leaves", "api/standby.go", "s.Status == StandbySync || s.Status == StandbyLeaving",
+		"s.Status == StandbySync", ledger("1")},
+	{"stay safe after a promotion", "raftstore/state/standby_switch.go", "c.setSafe(r, false) // the other",
+		"c.setSafe(r, hasSync(r)) // the other", ledger("1")},
+	{"fail over without asking every standby", "server/steps/standbys/switch.go",
+		"case (!fenced || !up) && !forced:\n\t\t\treturn nil",
+		"case !fenced && !forced:\n\t\t\tcmd.Fenced = append(cmd.Fenced, s.Number)\n\t\t\tcontinue", ledger("1")},
 
 	// Access.
 	{"a token follows the name of its app", "raftstore/state/app_life.go",

@@ -7,8 +7,8 @@ import (
 	"slipway/api"
 )
 
-// Database names a database with the revision of its roles. A command with it is rejected if the roles have changed since,
-// because what the leader had seen of the copies no longer holds. The revision is 0 before the first standby.
+// Database names a database with the revision of its roles. A command with it is rejected if the roles have changed
+// since, because what the leader had seen of the copies no longer holds. The revision is 0 before the first standby.
 type Database struct {
 	App      api.AppName
 	Volume   api.VolumeID
@@ -60,8 +60,8 @@ type (
 		Standby int32
 		Reason  string
 	}
-	// ConfirmStandbys records that the primary obeys the revision, and that each standby for which it waits has all commits
-	// from before. Then those that leave have left, and clients may reach the primary.
+	// ConfirmStandbys records that the primary obeys the revision, and that each standby for which it waits has all
+	// commits from before. Then those that leave have left, and clients may reach the primary.
 	ConfirmStandbys struct{ Database }
 	// DoubtStandbys records that a copy has other settings than the revision gives. Commits may have been acknowledged
 	// without a standby. Above is a revision that a copy has, and that the servers have forgotten.
@@ -108,7 +108,8 @@ func noStandby(r *api.VolumeRecord, number int32, to string) *api.Error {
 	return api.Errorf(api.CodeConflict, "%s has no standby %d that can %s", r.Name(), number, to)
 }
 
-// setSafe records whether every acknowledged commit is on a standby that counts. If not, nothing keeps those that leave.
+// setSafe records whether every acknowledged commit is on a standby that counts. If not, nothing keeps those that
+// leave.
 func (c *change) setSafe(r *api.VolumeRecord, safe bool) {
 	if r.Replication.Safe != safe {
 		r.Replication.Safe, r.Replication.Since = safe, c.at

@@ -9,8 +9,8 @@ import (
 	"slipway/api"
 )
 
-// A switch has two steps, and a new leader can continue after each. Between them the leader cuts the standbys off the old
-// primary, which then cannot acknowledge a commit any more, wherever it runs.
+// A switch has two steps, and a new leader can continue after each. Between them the leader cuts the standbys off the
+// old primary, which then cannot acknowledge a commit any more, wherever it runs.
 type (
 	// BeginSwitch stops the primary, and takes its name away. To is as in api.Switch.
 	BeginSwitch struct {

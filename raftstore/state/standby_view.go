@@ -9,8 +9,8 @@ import (
 	"slipway/api"
 )
 
-// Replicated iterates over the records of the databases that have had standbys, or should have some: those of an app, or
-// all if it is "".
+// Replicated iterates over the records of the databases that have had standbys, or should have some: those of an app,
+// or all if it is "".
 func (v *View) Replicated(app api.AppName) iter.Seq[*api.VolumeRecord] {
 	return func(yield func(*api.VolumeRecord) bool) {
 		for r := range v.volumes.Values(strings.TrimPrefix(string(app)+"/", "/")) {

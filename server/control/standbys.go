@@ -19,7 +19,8 @@ func (s *Server) ForceFailover(ctx context.Context, r *pb.VolumeRequest) (*pb.Do
 		return nil, pb.Error(err)
 	}
 	if record.Replication == nil {
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "%s has no standby; see: slipway status -a %s", record.Name(), a.Name))
+		return nil, pb.Error(api.Errorf(api.CodeConflict, "%s has no standby; see: slipway status -a %s",
+			record.Name(), a.Name))
 	}
 	return document(s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r,
 		state.ForceFailover{Database: state.DatabaseOf(record)}))

@@ -10,8 +10,8 @@ import (
 	"slipway/server/standbys"
 )
 
-// addStandby completes the assignment of a standby. To its node it is a database like any other, so nothing changes there
-// when it becomes the primary.
+// addStandby completes the assignment of a standby. To its node it is a database like any other, so nothing changes
+// there when it becomes the primary.
 func addStandby(v *state.View, p *api.Process, a *api.Assignment) {
 	if p.Kind != api.KindStandby {
 		return
@@ -47,7 +47,8 @@ func (d *sharedDocs) nameReaders(v *state.View, k api.ServiceKey) string {
 	var all []netip.AddrPort
 	for _, p := range v.Readers(k) {
 		spec, ok := v.Spec(p.Release, p.Service)
-		if addr, err := netip.ParseAddr(p.Observed.Addr); err == nil && addr.Is4() && ok && api.CanHaveStandbys(spec.Resource) {
+		addr, err := netip.ParseAddr(p.Observed.Addr)
+		if err == nil && addr.Is4() && ok && api.CanHaveStandbys(spec.Resource) {
 			all = append(all, netip.AddrPortFrom(addr, uint16(spec.Port.Number)))
 		}
 	}

@@ -1,5 +1,5 @@
-// Package standbys keeps the standbys of Postgres databases. It is the leader's loop around the step of the same name, and
-// the scripts with which a copy takes its role. Each database has a goroutine, and each order under way another.
+// Package standbys keeps the standbys of Postgres databases. It is the leader's loop around the step of the same name,
+// and the scripts with which a copy takes its role. Each database has a goroutine, and each order under way another.
 package standbys
 
 import (

@@ -49,8 +49,8 @@ func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\'
 // namePrefix and the number of a standby are the name by which it is known to its primary.
 const namePrefix = "slipway_"
 
-// waitsFor returns the value of synchronous_standby_names. A standby has one that nobody matches, so that it acknowledges
-// nothing alone in the moment after its promotion.
+// waitsFor returns the value of synchronous_standby_names. A standby has one that nobody matches, so that it
+// acknowledges nothing alone in the moment after its promotion.
 func waitsFor(o standbys.Order) string {
 	if o.Standby != 0 {
 		return namePrefix + "nobody"
@@ -67,8 +67,8 @@ func waitsFor(o standbys.Order) string {
 
 // settings returns the settings that an order gives a copy.
 //
-// There are no replication slots. A standby has none after a failover, and one of a dead standby would fill the disk. Each
-// copy keeps some WAL instead, and a standby that needs more is cloned anew.
+// There are no replication slots. A standby has none after a failover, and one of a dead standby would fill the disk.
+// Each copy keeps some WAL instead, and a standby that needs more is cloned anew.
 func settings(o standbys.Order) string {
 	source := ""
 	if o.Primary != nil {

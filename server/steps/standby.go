@@ -7,7 +7,8 @@ import (
 	"slipway/raftstore/state"
 )
 
-// NoRoom returns why a node cannot start a copy of a database, if it gets back what another one has there; "" if it can.
+// NoRoom returns why a node cannot start a copy of a database, if it gets back what another one has there; "" if it
+// can.
 func NoRoom(v *state.View, node api.NodeID, spec *api.ServiceSpec, freed api.Amount) string {
 	n, known := v.Node(node)
 	switch {

@@ -52,7 +52,8 @@ func (s CLI) failoverCommand() *cobra.Command {
 				if shell.Terminal(s.In) == nil {
 					return shell.Usage("a forced failover of %s may lose commits; to confirm, add --yes", v.Name())
 				}
-				if err := s.Confirm(ctx, fmt.Sprintf("Fail %s of %s over, and perhaps lose commits?", v.Name(), v.App)); err != nil {
+				question := fmt.Sprintf("Fail %s of %s over, and perhaps lose commits?", v.Name(), v.App)
+				if err := s.Confirm(ctx, question); err != nil {
 					return err
 				}
 			}

@@ -1,6 +1,6 @@
-// Command writer adds rows to the database at DATABASE_URL over one connection, as the pool of an app does. For each row
-// that is acknowledged, it writes a line to a file in the directory that is its argument: the row, the timeline of the
-// primary, and when it was sent and acknowledged.
+// Command writer adds rows to the database at DATABASE_URL over one connection, as the pool of an app does. For each
+// row that is acknowledged, it writes a line to a file in the directory that is its argument: the row, the timeline of
+// the primary, and when it was sent and acknowledged.
 //
 // It waits for an answer for ever, unless PATIENCE is a duration. So it hangs if nobody resets its connection.
 package main

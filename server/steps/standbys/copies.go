@@ -201,7 +201,8 @@ func (p *pass) home() (best *api.Node) {
 			steps.NoRoom(p.v, n.ID, p.spec, api.Amount{}) != "" {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(p.inZone(n.Zone()), p.inZone(best.Zone())), cmp.Compare(free(best), free(n))) < 0 {
+		if best == nil ||
+			cmp.Or(cmp.Compare(p.inZone(n.Zone()), p.inZone(best.Zone())), cmp.Compare(free(best), free(n))) < 0 {
 			best = n
 		}
 	}
