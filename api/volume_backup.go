@@ -120,6 +120,8 @@ type VolumeMove struct {
 	Failures int    `json:"failures,omitempty"`
 	Author   string `json:"author,omitempty"`
 	Message  string `json:"message,omitempty"`
+	// Switch means that Into is a standby, which takes over in a planned switch.
+	Switch bool `json:"switch,omitempty"`
 	// Size is the length of the data, once it has ended; 0 if that is not known.
 	Size Bytes `json:"size,omitempty"`
 	// Stopped is when the pause began, and Resumed when a copy was healthy again.

@@ -67,7 +67,7 @@ func (r *VolumeRecord) All() []Generation {
 	if r.Restoring() {
 		all = append(all, r.Restore.Into)
 	}
-	if r.Moving() {
+	if r.Moving() && !r.Move.Switch {
 		all = append(all, r.Move.Into)
 	}
 	return slices.DeleteFunc(all, func(g Generation) bool { return g.Node == "" })

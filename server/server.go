@@ -77,7 +77,7 @@ type Config struct {
 	AWSClient *http.Client
 	// NoArchives is for racks whose databases are simulated: the leader does not ask them for their WAL.
 	NoArchives bool
-	Log       *slog.Logger
+	Log        *slog.Logger
 	// Listen opens the listeners for clients, agents and the registry; nil listens on TCP.
 	Listen func(addr string) (net.Listener, error)
 	// Transport carries Raft; nil listens on RaftAddr.

@@ -59,6 +59,7 @@ func TestFaults(t *testing.T) {
 			for seed := *from + i**seeds / *racks; seed < *from + (i+1)**seeds / *racks; seed++ {
 				r.suffer(seed)
 			}
+			r.restoreLatest()
 		})
 	}
 }
@@ -77,6 +78,20 @@ func (r *rack) suffer(seed int) {
 	acks := r.intact()
 	r.T.Logf("seed %d: none of %d rows lost; pause %s, whole after %s, primary on %s", seed, len(acks),
 		pause(acks, began).Round(100*time.Millisecond), time.Since(began).Round(time.Second), after.Current.NodeName)
+}
+
+// restoreLatest checks that the archive of the WAL has followed every failover.
+func (r *rack) restoreLatest() {
+	acks := r.acks()
+	if out := r.Must("resources", "info", "database", "-a", app); strings.Contains(strings.ToLower(out), "gap") {
+		r.T.Errorf("the archive has a gap:\n%s", out)
+	}
+	at := api.FormatMoment(acks[len(acks)-1].came.Add(time.Millisecond))
+	r.Must("resources", "restore", "database", "--at", at, "--no-backup", "--yes", "-a", app)
+	if missing := lost(acks, r.query("SELECT name FROM entries")); len(missing) > 0 {
+		r.T.Errorf("the restore to %s lacks %d of %d rows", at, len(missing), len(acks))
+	}
+	r.whole(3)
 }
 
 // wait lets a random time pass, up to a limit.

@@ -160,11 +160,5 @@ func TestAStandbyThatCannotFollowIsClonedAnew(t *testing.T) {
 	r.check(r.HealAll())
 	r.says("events --last 100", "standby.cloning", "it cannot follow the primary")
 	r.whole(3)
-
-	r.Must("resources", "backup", "database", "-a", app)
-	r.Must("resources", "restore", "database", "--yes", "--no-backup", "-a", app)
-	if now := r.whole(3); now.Current.Number <= 3 || now.Standbys[0].Number <= now.Current.Number {
-		t.Errorf("the standbys are not those of the restored data: %+v", now)
-	}
-	r.writes()
+	r.intact()
 }

@@ -128,7 +128,7 @@ func hasSync(r *api.VolumeRecord) bool {
 func (cmd AddStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 	p, serves := c.Serving(r)
 	_, known := c.Node(cmd.Node)
-	if !serves || !known || !api.CanHaveStandbys(r.Resource) || HasCopyOn(r, cmd.Node) {
+	if !serves || !known || !api.CanHaveStandbys(r.Resource) || HasCopyOn(r, cmd.Node) || r.Moving() {
 		return api.Errorf(api.CodeConflict, "%s cannot get a standby on node %s", r.Name(), c.NodeName(cmd.Node))
 	}
 	if r.Replication == nil {
@@ -250,6 +250,7 @@ func (cmd ConfirmStandbys) change(c *change, r *api.VolumeRecord) *api.Error {
 		open := *p
 		open.Held = false
 		c.replaceProcess(p, &open)
+		c.noteResumed(r)
 	}
 	x.Confirmed, x.Served, x.Problem = x.Revision, p.ID, ""
 	return nil

@@ -114,6 +114,7 @@ func (cmd PromoteStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 	next.Since = c.at
 	r.Current = next
 	c.promote(r, p)
+	c.endMoveBySwitch(r)
 	c.event(switchWord(x.Switch)+".done", r.App, r.Name(),
 		fmt.Sprintf("the primary is on node %s, and was on %s", next.NodeName, old.NodeName))
 	x.Switch, x.Aborted = nil, time.Time{}

@@ -69,6 +69,9 @@ func (v *View) MoveTarget(r *api.VolumeRecord, node api.NodeID) (api.NodeID, *ap
 	if err := v.NoMove(r); err != nil {
 		return "", err
 	}
+	if standby := v.switchTarget(r, node); standby != "" {
+		return standby, nil
+	}
 	if node == "" {
 		var size api.Bytes
 		if r.Move != nil {
@@ -123,8 +126,15 @@ func (c *change) beginMove(cmd BeginMove) *api.Error {
 	if r.Move != nil && r.Move.Status == api.MoveFailed {
 		move.Failures = r.Move.Failures + 1
 	}
-	move.Into = c.nextGeneration(&r, cmd.Suffix)
-	move.Into.Node, move.Into.NodeName, move.Into.Used = node, c.NodeName(node), r.Current.Used
+	if move.Switch = len(r.Standbys) > 0; move.Switch {
+		move.Status = api.MoveCopying
+		if move.Into, err = c.standbyOn(&r, node, cmd.Suffix); err != nil {
+			return err
+		}
+	} else {
+		move.Into = c.nextGeneration(&r, cmd.Suffix)
+		move.Into.Node, move.Into.NodeName, move.Into.Used = node, c.NodeName(node), r.Current.Used
+	}
 	r.Move = move
 	c.saveVolume(r)
 	c.event("move.started", r.App, r.Name(), fmt.Sprintf("from node %s to %s", r.Current.NodeName, move.Into.NodeName))
@@ -256,7 +266,7 @@ func (c *change) endMove(cmd EndMove) *api.Error {
 
 // failMove ends a move, and leaves the data in use as they are. What it has copied is deleted soon.
 func (c *change) failMove(r *api.VolumeRecord, why string) {
-	if g := r.Move.Into; r.Move.Status != api.MoveRequested {
+	if g := r.Move.Into; r.Move.Status != api.MoveRequested && !r.Move.Switch {
 		g.Until, g.Unfinished = c.at, true
 		r.Older = append(r.Older, g)
 	}

@@ -34,7 +34,7 @@ func (v *View) need(r *api.VolumeRecord) (all api.Amount, spec *api.ServiceSpec)
 // arrivesAt returns the node to which the data of a record are on their way; "" for none.
 func arrivesAt(r *api.VolumeRecord) api.NodeID {
 	switch {
-	case r.Moving():
+	case r.Moving() && !r.Move.Switch:
 		return r.Move.Into.Node
 	case r.RestoringFiles():
 		return r.Restore.Into.Node

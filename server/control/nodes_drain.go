@@ -85,6 +85,10 @@ func (d *drainPlanner) withVolumes(m *api.DrainMove, p *api.Process, spec *api.S
 			m.Reason += "; " + data.Reason
 			return
 		}
+		if len(r.Standbys) > 0 {
+			m.Reason = cmp.Or(data.Reason, "a standby takes over")
+			return
+		}
 		m.Reason = cmp.Or(data.Reason, "its volume moves: it runs during the copy, and stops for the rest")
 		m.Downtime, m.Expected = true, stopTime(spec)+startTime(p)
 	}
@@ -104,6 +108,9 @@ func (d *drainPlanner) move(p *api.Process) api.DrainMove {
 	switch {
 	case p.Desired != api.DesiredRun:
 		m.Reason = "it is already stopping"
+		return m
+	case p.Kind == api.KindStandby:
+		m.Reason = "it is a standby: it stops when another node has one, or at once if none has room"
 		return m
 	case p.Kind != api.KindService || !ok:
 		m.Reason = "the drain waits until it ends by itself"

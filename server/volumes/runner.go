@@ -86,7 +86,7 @@ func Run(ctx context.Context, cfg Config) error {
 			if record.RestoringFiles() {
 				begin(record.Restore.Into.Directory, record, r.runRestore)
 			}
-			if record.Moving() && copied(record) {
+			if record.Moving() && !record.Move.Switch {
 				begin(record.Move.Into.Directory, record, r.runMove)
 			}
 		}
@@ -99,9 +99,6 @@ func Run(ctx context.Context, cfg Config) error {
 		}
 	}
 }
-
-// copied reports whether a record moves by a copy of its files.
-func copied(*api.VolumeRecord) bool { return true }
 
 // inTurn calls do when fewer than concurrentMax others with the same turns are in progress.
 func inTurn(ctx context.Context, turns chan struct{}, do func() error) error {

@@ -80,7 +80,7 @@ func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 		add(v.Restore.Into, "waits for a node ("+v.Waiting+")")
 	case v.Restoring() && v.Restore.Into.Number != v.Current.Number:
 		add(v.Restore.Into, "being filled")
-	case v.Moving():
+	case v.Moving() && !v.Move.Switch:
 		add(v.Move.Into, "being moved here ("+string(v.Move.Status)+")")
 	}
 	switch {

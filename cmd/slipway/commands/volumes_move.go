@@ -65,6 +65,9 @@ func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error 
 // moveLine describes a move that is done: "12 MB to node n2, paused for 1.4s".
 func moveLine(m *api.VolumeMove) string {
 	line := fmt.Sprintf("%s to node %s", m.Size, m.Into.NodeName)
+	if m.Switch {
+		line = "switched to node " + m.Into.NodeName
+	}
 	if !m.Resumed.IsZero() {
 		line += ", paused for " + shell.FormatDuration(m.Resumed.Sub(m.Stopped))
 	}

@@ -116,19 +116,10 @@ func (p *pass) fit() (all []*api.Standby) {
 	return all
 }
 
-// needed returns how many standbys there should be on nodes that can keep them. One more takes the place of a primary
-// that must leave its node.
-func (p *pass) needed() int {
-	if n, ok := p.v.Node(p.r.Current.Node); ok && n.Draining && p.wanted > 1 {
-		return p.wanted
-	}
-	return p.wanted - 1
-}
-
 // surplus returns a standby that is not needed; nil for none. It stays until those that replace it count. One on a node
 // that is away stays if no other node can take its place, because it may come back.
 func (p *pass) surplus() *api.Standby {
-	if p.wanted == 0 {
+	if p.wanted == 0 || p.r.Moving() {
 		return nil
 	}
 	fit, counted := p.fit(), 0
@@ -137,7 +128,7 @@ func (p *pass) surplus() *api.Standby {
 			counted++
 		}
 	}
-	replaced := counted >= p.needed()
+	replaced := counted >= p.wanted-1
 	for i := range p.r.Standbys {
 		s := &p.r.Standbys[i]
 		n, known := p.v.Node(s.Node)
@@ -145,7 +136,7 @@ func (p *pass) surplus() *api.Standby {
 			return s
 		}
 	}
-	if !replaced || len(fit) <= p.needed() {
+	if !replaced || len(fit) <= p.wanted-1 {
 		return nil
 	}
 	return slices.MinFunc(fit, func(a, b *api.Standby) int {
@@ -182,8 +173,8 @@ func (p *pass) drop() state.Command {
 
 // add gives a database a standby that it lacks.
 func (p *pass) add() state.Command {
-	if primary, serves := p.v.Serving(p.r); !serves || !primary.Ready || len(p.fit()) >= p.needed() ||
-		len(p.r.Current.Used) == 0 {
+	if primary, serves := p.v.Serving(p.r); !serves || !primary.Ready || len(p.fit()) >= p.wanted-1 ||
+		len(p.r.Current.Used) == 0 || p.r.Moving() {
 		return nil
 	}
 	if n := p.home(); n != nil {

@@ -56,7 +56,8 @@ func (w *Watch) Step(v *state.View, r *api.VolumeRecord, in steps.Input) Decisio
 	}
 	w.begin(v, p.x, in.Now)
 	rules := []func() state.Command{
-		p.doubt, p.failOver, p.confirm, p.leave, p.enter, p.start, p.rest, p.repair, p.drop, p.add, p.renew, p.plan, p.note,
+		p.doubt, p.failOver, p.confirm, p.leave, p.enter, p.giveUpMove, p.start, p.rest, p.repair, p.drop, p.add, p.renew,
+		p.plan, p.note,
 	}
 	if r.Switching() {
 		rules = []func() state.Command{p.doubt, p.promote, p.abort, p.start}

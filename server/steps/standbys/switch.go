@@ -79,10 +79,10 @@ func (p *pass) plan() state.Command {
 		return nil
 	}
 	reason := p.outdated(primary)
-	if n, _ := p.v.Node(primary.Node); n.Draining {
-		reason = "node " + n.Name + " is draining"
-	}
 	i := slices.IndexFunc(p.r.Standbys, func(s api.Standby) bool { return p.suits(&s) })
+	if to := p.destination(); to >= 0 && p.suits(&p.r.Standbys[to]) {
+		reason, i = "it moves to node "+p.r.Move.Into.NodeName, to
+	}
 	if reason == "" || i < 0 || !p.over(p.x.Aborted, switchMax) {
 		return nil
 	}
@@ -91,6 +91,36 @@ func (p *pass) plan() state.Command {
 		return nil
 	}
 	return state.BeginSwitch{Database: p.db, To: p.r.Standbys[i].Number, Reason: reason}
+}
+
+// destination returns the index of the standby to which the database moves; -1 for none.
+func (p *pass) destination() int {
+	return slices.IndexFunc(p.r.Standbys, func(s api.Standby) bool {
+		return p.r.Moving() && s.Number == p.r.Move.Into.Number
+	})
+}
+
+// giveUpMove ends a move whose standby will not be ready.
+func (p *pass) giveUpMove() state.Command {
+	if !p.r.Moving() || !p.r.Move.Switch {
+		return nil
+	}
+	m := p.r.Move
+	end := state.EndMove{App: p.r.App, Volume: p.r.ID, Generation: m.Into.Number}
+	from, _ := p.v.Node(m.From)
+	switch to, known := p.v.Node(m.Into.Node); {
+	case p.destination() < 0 || !known || !to.Eligible():
+		end.Failure = fmt.Sprintf("node %s takes no processes now", m.Into.NodeName)
+	case p.wanted == 0:
+		end.Failure = "the database has stopped"
+	case m.Drain && (from == nil || !from.Draining):
+		end.Failure = "the drain was ended"
+	case p.r.Standbys[p.destination()].Failures >= failuresMax:
+		end.Failure = "its standby does not start: " + p.r.Standbys[p.destination()].Problem
+	default:
+		return nil
+	}
+	return end
 }
 
 // suits reports whether a standby could stay the primary.
