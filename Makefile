@@ -191,6 +191,8 @@ recoveries: node
 
 ## data: the long tests of what keeps data safe, on real databases
 data: node
+	$(GO) test -count=1 -timeout 30m -v ./server/wal -args -archives
+	$(GO) test -count=1 -timeout 30m -v -run TestAMigrationIsUndone ./e2e/rack -args -archives
 	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals' ./e2e/rack -args -rehearsals
 
 ## failover: Postgres with standbys under 200 faults, and through drains, moves and a forced failover

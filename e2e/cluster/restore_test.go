@@ -15,14 +15,14 @@ import (
 	"slipway/e2e/rig"
 )
 
-// numberedRows is the app ledger, whose writer adds numbered rows, each with the identifier of the database server that took it. It
+// numberedRows is the app ledger, whose writer adds numbered rows, each with the identifier and timeline of the server that took it. It
 // would begin at 1 in an empty database, as an app that migrates itself does.
 const numberedRows = `resources:
   database: {type: postgres, options: {version: 15, cpu: 50, mem: 128, backups: 2}}
 services:
   writer:
     image: postgres:15
-    command: sh -c 'export PGCONNECT_TIMEOUT=2; while sleep 0.3; do timeout 5 psql "$DATABASE_URL" -qAt -c "CREATE TABLE IF NOT EXISTS rows (n int PRIMARY KEY, server bigint)" -c "INSERT INTO rows SELECT coalesce(max(n), 0) + 1, (pg_control_system()).system_identifier FROM rows RETURNING n"; done'
+    command: sh -c 'export PGCONNECT_TIMEOUT=2; while sleep 0.3; do timeout 5 psql "$DATABASE_URL" -qAt -c "CREATE TABLE IF NOT EXISTS rows (n int PRIMARY KEY, server bigint)" -c "INSERT INTO rows SELECT coalesce(max(n), 0) + 1, (pg_control_system()).system_identifier + (pg_control_checkpoint()).timeline_id FROM rows RETURNING n"; done'
     resources: [database]
     scale: {cpu: 20, memory: 64}
     termination: {grace: 1}
@@ -77,7 +77,7 @@ func (r *rack) query(query string) string {
 func (r *rack) written(after int) (first, last int) {
 	r.T.Helper()
 	r.Await("a new row", time.Minute, func() (string, bool) {
-		out, _ := r.queryIn("resource-database", `SELECT min(n) FILTER (WHERE server = (pg_control_system()).system_identifier), max(n), count(*) FROM rows`)
+		out, _ := r.queryIn("resource-database", `SELECT min(n) FILTER (WHERE server = (pg_control_system()).system_identifier + (pg_control_checkpoint()).timeline_id), max(n), count(*) FROM rows`)
 		count := 0
 		if _, err := fmt.Sscanf(out, "%d|%d|%d", &first, &last, &count); err != nil {
 			return out, false
@@ -150,7 +150,7 @@ func (r *rack) follow(awaited string) (typed []string) {
 }
 
 // TestADatabaseComesBackAfterItsNodeIsLost: the commands of `slipway status` bring it back under its name, with all
-// that its backup has, and the app never sees an empty one. Restores that fail before change nothing.
+// that its archive has, and the app never sees an empty one. Restores that fail before change nothing.
 func TestADatabaseComesBackAfterItsNodeIsLost(t *testing.T) {
 	r := start(t, "", 3, 3)
 	r.BaseImages("postgres")
