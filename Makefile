@@ -176,10 +176,16 @@ ramp: install
 init: install
 	$(GO) test -count=1 -timeout 60m -v ./e2e/proposals -args -all
 
-## real: WordPress and Redmine from Debian's packages, installed, used, upgraded under requests and restored
-real: node
+## real: WordPress and Redmine from Debian's packages, installed, used, upgraded under requests, restored, and brought
+##     back from a bucket of MinIO; that comes from conda-forge, or with MINIO=/path/to/minio: from there
+MINIO = $(CURDIR)/bin/tools/minio/bin/minio
+real: node $(MINIO)
 	@scripts/install.sh mmdebstrap
-	$(GO) test -count=1 -timeout 60m -v ./e2e/real -args -all
+	$(GO) test -count=1 -timeout 60m -v ./e2e/real -args -all -minio '$(MINIO)'
+
+$(CURDIR)/bin/tools/minio/bin/minio:
+	@command -v micromamba >/dev/null || { echo "install micromamba, or name a MinIO server: make real MINIO=/path/to/minio"; exit 1; }
+	micromamba create -q -y -p $(CURDIR)/bin/tools/minio --override-channels -c conda-forge minio-server
 
 ## recoveries: ten losses of the leader's power, twenty restarts on one volume, and the repairs that the docs and slipway status advise
 recoveries: node
@@ -194,6 +200,7 @@ data: node
 	$(GO) test -count=1 -timeout 30m -v ./server/wal -args -archives
 	$(GO) test -count=1 -timeout 30m -v -run TestAMigrationIsUndone ./e2e/rack -args -archives
 	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals' ./e2e/rack -args -rehearsals
+	$(GO) test -count=1 -timeout 60m -v -run 'TestDrill$$' ./e2e/rack -args -drills
 
 ## failover: Postgres with standbys under 200 faults, and through drains, moves and a forced failover
 failover: node

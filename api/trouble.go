@@ -12,6 +12,7 @@ const (
 	TroubleStandby     TroubleKind = "standby"  // its object is the resource
 	TroubleNode        TroubleKind = "node"
 	TroubleServer      TroubleKind = "server"
+	TroubleBucket      TroubleKind = "bucket" // its object says which aspect
 	TroubleDisk        TroubleKind = "disk"
 	TroubleVolume      TroubleKind = "volume"
 	TroubleBackup      TroubleKind = "backup"  // its object is the resource

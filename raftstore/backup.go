@@ -49,30 +49,36 @@ type BackupInfo struct {
 // derived from the passphrase. The state is streamed while the rack continues to run. extra is for the keyring and the
 // CA, without which the state is useless.
 func (s *Store) Backup(ctx context.Context, w io.Writer, passphrase string, extra map[string][]byte) error {
-	for path, b := range extra {
-		if err := checkBackupPath(path); err != nil {
-			return err
-		}
-		if len(b) > fileSizeMax {
-			return api.Errorf(api.CodeInvalid, "backup: file %q has %s, the limit is %s", path,
-				api.Bytes(len(b)), api.Bytes(fileSizeMax))
-		}
-	}
 	view, err := s.Linearizable(ctx)
 	confirmed := err == nil
 	if err != nil {
 		view = s.View()
 	}
-	epoch, err := Epoch(s.cfg.Dir)
+	info, err := s.describe(view, extra)
 	if err != nil {
 		return err
 	}
-	info := BackupInfo{
+	info.Confirmed = confirmed
+	return writeBackup(ctx, w, passphrase, cmp.Or(s.cfg.sealCost, sealCost), info, extra, view)
+}
+
+// describe checks the extra files of a backup, and returns its description.
+func (s *Store) describe(view *state.View, extra map[string][]byte) (BackupInfo, error) {
+	for path, b := range extra {
+		if err := checkBackupPath(path); err != nil {
+			return BackupInfo{}, err
+		}
+		if len(b) > fileSizeMax {
+			return BackupInfo{}, api.Errorf(api.CodeInvalid, "backup: file %q has %s, the limit is %s", path,
+				api.Bytes(len(b)), api.Bytes(fileSizeMax))
+		}
+	}
+	epoch, err := Epoch(s.cfg.Dir)
+	return BackupInfo{
 		Rack: view.Rack().Name, ClusterID: view.Rack().ClusterID, Epoch: epoch, Index: view.Index(),
 		Term:    max(1, s.raft.CurrentTerm()),
-		Created: time.Now().UTC(), Server: s.cfg.ID, Confirmed: confirmed, Files: slices.Sorted(maps.Keys(extra)),
-	}
-	return writeBackup(ctx, w, passphrase, cmp.Or(s.cfg.sealCost, sealCost), info, extra, view)
+		Created: time.Now().UTC(), Server: s.cfg.ID, Files: slices.Sorted(maps.Keys(extra)),
+	}, err
 }
 
 // writeBackup writes one encrypted backup.
@@ -84,11 +90,22 @@ func writeBackup(
 	if err != nil {
 		return err
 	}
+	if err = writeContents(ctx, seal, info, extra, view); err == nil {
+		err = seal.Close()
+	}
+	if err != nil {
+		return fmt.Errorf("back up rack %q: %w", info.Rack, err)
+	}
+	return nil
+}
+
+// writeContents writes the sections of a backup.
+func writeContents(ctx context.Context, w io.Writer, info BackupInfo, extra map[string][]byte, view *state.View) error {
 	out := bufio.NewWriterSize(writerFunc(func(p []byte) (int, error) {
 		if ctx.Err() != nil {
 			return 0, context.Cause(ctx)
 		}
-		return seal.Write(p)
+		return w.Write(p)
 	}), chunkSize)
 	doc, err := json.Marshal(info)
 	if err == nil {
@@ -108,13 +125,7 @@ func writeBackup(
 	if err == nil {
 		err = out.Flush()
 	}
-	if err == nil {
-		err = seal.Close()
-	}
-	if err != nil {
-		return fmt.Errorf("back up rack %q: %w", info.Rack, err)
-	}
-	return nil
+	return err
 }
 
 // writerFunc is a function that implements io.Writer.
@@ -229,12 +240,17 @@ type contents struct {
 // readBackup reads a whole backup. Each part is authenticated before c receives it. Only when readBackup returns is it
 // known that the rest is authentic too.
 func readBackup(r io.Reader, passphrase string, c contents) (BackupInfo, error) {
-	var info BackupInfo
 	open, err := newOpener(r, passphrase)
 	if err != nil {
-		return info, err
+		return BackupInfo{}, err
 	}
-	in := bufio.NewReaderSize(open, chunkSize)
+	return readContents(open, c)
+}
+
+// readContents reads the sections of a backup.
+func readContents(r io.Reader, c contents) (BackupInfo, error) {
+	var info BackupInfo
+	in := bufio.NewReaderSize(r, chunkSize)
 	var seen []string
 	for {
 		s, err := nextSection(in)

@@ -69,7 +69,7 @@ func openBackup(file, passphrase string, c contents) (BackupInfo, error) {
 // whole state, in a new epoch. So servers of the original rack cannot talk to it. The whole backup is read before the
 // first byte is written, and the directory appears complete or not at all.
 func RestoreDir(cfg RestoreConfig) (BackupInfo, error) {
-	if err := checkEmpty(cfg.Dir); err != nil {
+	if err := CheckEmpty(cfg.Dir); err != nil {
 		return BackupInfo{}, err
 	}
 	for path := range cfg.Files {
@@ -81,17 +81,12 @@ func RestoreDir(cfg RestoreConfig) (BackupInfo, error) {
 	if err != nil {
 		return info, err
 	}
-	parent := filepath.Dir(filepath.Clean(cfg.Dir))
-	if err := os.MkdirAll(parent, 0o755); err != nil {
-		return BackupInfo{}, fmt.Errorf("restore: %w", err)
-	}
-	stage, err := os.MkdirTemp(parent, ".slipway-restore-*")
-	if err != nil {
-		return BackupInfo{}, fmt.Errorf("restore: %w", err)
-	}
-	defer os.RemoveAll(stage)
-	rack := info.ClusterID
-	info, err = openBackup(cfg.File, cfg.Passphrase, contents{
+	return info, stageDir(cfg.Dir, func(stage string) error { return cfg.unpack(stage, info.ClusterID) })
+}
+
+// unpack writes the contents of the backup of a rack, and the additional files.
+func (cfg RestoreConfig) unpack(stage, rack string) error {
+	_, err := openBackup(cfg.File, cfg.Passphrase, contents{
 		file: func(path string, b []byte) (err error) {
 			if cfg.Change != nil {
 				if b, err = cfg.Change(rack, path, b); err != nil {
@@ -101,28 +96,42 @@ func RestoreDir(cfg RestoreConfig) (BackupInfo, error) {
 			return stageFile(stage, path, b)
 		},
 		state: func(info BackupInfo, r io.Reader) error {
-			return stageRaft(filepath.Join(stage, RaftDir), cfg.Self, info, r)
+			return stageRaft(filepath.Join(stage, RaftDir), cfg.Self, NewEpoch(info.Epoch), info, r)
 		},
 	})
-	if err != nil {
-		return info, err
-	}
 	for path, b := range cfg.Files {
-		if err := stageFile(stage, path, b); err != nil {
-			return info, err
+		if err == nil {
+			err = stageFile(stage, path, b)
 		}
 	}
-	if err := syncTree(stage); err != nil {
-		return info, fmt.Errorf("restore: %w", err)
-	}
-	if err := syscall.Rename(stage, cfg.Dir); err != nil { // unlike os.Rename it replaces an empty directory
-		return info, fmt.Errorf("restore: %w", err)
-	}
-	return info, durable.SyncDir(parent)
+	return err
 }
 
-// checkEmpty returns an error if a directory contains anything.
-func checkEmpty(dir string) error {
+// stageDir creates a directory with what fill writes into another one, completely or not at all.
+func stageDir(dir string, fill func(stage string) error) error {
+	parent := filepath.Dir(filepath.Clean(dir))
+	if err := os.MkdirAll(parent, 0o755); err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	stage, err := os.MkdirTemp(parent, ".slipway-restore-*")
+	if err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	defer os.RemoveAll(stage)
+	if err := fill(stage); err != nil {
+		return err
+	}
+	if err := syncTree(stage); err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	if err := syscall.Rename(stage, dir); err != nil { // unlike os.Rename it replaces an empty directory
+		return fmt.Errorf("restore: %w", err)
+	}
+	return durable.SyncDir(parent)
+}
+
+// CheckEmpty returns an error if a directory contains anything.
+func CheckEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -150,11 +159,11 @@ func stageFile(stage, path string, b []byte) error {
 }
 
 // stageRaft makes a replica whose only content is one snapshot.
-func stageRaft(dir string, self Member, info BackupInfo, r io.Reader) error {
+func stageRaft(dir string, self Member, epoch string, info BackupInfo, r io.Reader) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	if err := SetEpoch(dir, NewEpoch(info.Epoch)); err != nil {
+	if err := SetEpoch(dir, epoch); err != nil {
 		return err
 	}
 	log, err := boltlog.Open(filepath.Join(dir, LogFile))

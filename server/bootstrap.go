@@ -136,28 +136,37 @@ func (s *Server) bootstrap(ctx context.Context) error {
 	}}), s.entry(state.PutAuthority{Authority: record}),
 		s.entry(state.PutServer{Server: s.cfg.serverRecord(s.identity.Name().ID)}),
 		s.entry(state.RaiseFormat{To: state.FormatNewest})}
-	for _, first := range []struct {
-		file  string
-		token state.Token
-		join  bool
-	}{
-		{AdminTokenFile, state.Token{ID: "admin", Name: "admin", Role: auth.RoleAdmin}, false},
-		{JoinServerTokenFile, state.Token{ID: auth.RoleJoinServer, Name: auth.RoleJoinServer, Role: auth.RoleJoinServer},
-			true},
-		{JoinAgentTokenFile, state.Token{ID: auth.RoleJoinAgent, Name: auth.RoleJoinAgent, Role: auth.RoleJoinAgent}, true},
-	} {
-		secret, err := ca.FirstToken(filepath.Join(s.cfg.Dir, first.file), first.join)
-		if err != nil {
-			return err
-		}
-		first.token.Hash, first.token.Created = auth.Hash(secret), time.Now()
-		if first.join {
-			first.token.Pins = ca.Fingerprint()
-		}
-		entries = append(entries, s.entry(state.PutToken{Token: first.token}))
+	tokens, err := firstTokens(ca, s.cfg.Dir, "")
+	if err != nil {
+		return err
+	}
+	for _, put := range tokens {
+		entries = append(entries, s.entry(put))
 	}
 	_, err = s.store.ProposeBatch(ctx, entries)
 	return err
+}
+
+// firstTokens writes the files with the first tokens, and returns the commands that store them. Their names end with
+// suffix.
+func firstTokens(ca *auth.CA, dir, suffix string) (commands []state.Command, err error) {
+	for _, first := range []struct{ file, role string }{
+		{AdminTokenFile, auth.RoleAdmin}, {JoinServerTokenFile, auth.RoleJoinServer},
+		{JoinAgentTokenFile, auth.RoleJoinAgent},
+	} {
+		joins := first.role != auth.RoleAdmin
+		secret, err := ca.FirstToken(filepath.Join(dir, first.file), joins)
+		if err != nil {
+			return nil, err
+		}
+		name := first.role + suffix
+		token := state.Token{ID: name, Name: name, Role: first.role, Hash: auth.Hash(secret), Created: time.Now()}
+		if joins {
+			token.Pins = ca.Fingerprint()
+		}
+		commands = append(commands, state.PutToken{Token: token})
+	}
+	return commands, nil
 }
 
 // reconfigure applies changes of the command line to the state.

@@ -92,7 +92,6 @@ func (s *Server) term(ctx context.Context) error {
 	group.Go(func() error { return s.control.EndSessions(ctx) })
 	group.Go(func() error { return s.control.WatchTroubles(ctx) })
 	group.Go(func() error { return s.backups.Run(ctx) })
-	group.Go(func() error { return s.mirrorVault(ctx) })
 	group.Go(func() error {
 		return rehearsals.Run(ctx, rehearsals.Config{Store: s.store, Agents: tunnels{s},
 			Secrets: control.NewSecrets(s.keyring), Rand: randomSeed, Now: time.Now, Log: s.cfg.Log})
@@ -104,7 +103,7 @@ func (s *Server) term(ctx context.Context) error {
 		return volumes.Run(ctx, volumes.Config{Store: s.store, Agents: tunnels{s}, Vault: s.vault, Rand: randomSeed,
 			Now: time.Now, Log: s.cfg.Log})
 	})
-	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
+	group.Go(func() error { return s.keeper.Run(ctx) })
 	group.Go(func() error {
 		return certificates.RotateTickets(ctx,
 			certificates.TicketConfig{Store: s.store, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})
@@ -114,9 +113,12 @@ func (s *Server) term(ctx context.Context) error {
 			Traffic: s.dispatch.Traffic, Held: s.dispatch.Held(), Value: s.control.MetricValue, Now: time.Now, Log: s.cfg.Log})
 	})
 	group.Go(func() error { return s.askCanaries(ctx) })
-	group.Go(func() error { return s.provider.Run(ctx) })
-	group.Go(func() error { return aws.Run(ctx, s.aws()) })
-	group.Go(func() error { return s.targets.Run(ctx) })
+	if !s.isDrill() {
+		group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
+		group.Go(func() error { return s.provider.Run(ctx) })
+		group.Go(func() error { return aws.Run(ctx, s.aws()) })
+		group.Go(func() error { return s.targets.Run(ctx) })
+	}
 	group.Go(func() error { return s.keepMembers(ctx) })
 	return group.Wait()
 }

@@ -37,6 +37,7 @@ import (
 	"slipway/server/objects"
 	"slipway/server/pools"
 	"slipway/server/raftlink"
+	"slipway/server/recovery"
 	"slipway/server/registry"
 	"slipway/server/vault"
 	"slipway/server/wal"
@@ -101,6 +102,7 @@ type Server struct {
 	store     *raftstore.Store
 	identity  *machine.Identity
 	keyring   *keyring.Keyring
+	epoch     string
 	authority *authority
 	stored    atomic.Pointer[state.View] // see newestView
 	link      *raftlink.Link
@@ -132,6 +134,7 @@ type Server struct {
 	asking   *http.Client // for questions to the other servers
 	sources  *objects.Store
 	vault    *vault.Store
+	keeper   *recovery.Keeper
 	bucket   atomic.Pointer[openedBucket] // see openBucket
 	metrics  *metrics
 	history  *history.Store
@@ -167,6 +170,9 @@ func (s *Server) open(ctx context.Context) (err error) {
 	s.renewFromDisk()
 	s.metrics = newMetrics()
 	if s.store, err = s.openStore(); err != nil {
+		return err
+	}
+	if s.epoch, err = raftstore.Epoch(raftDir(s.cfg)); err != nil {
 		return err
 	}
 	s.authority = &authority{view: s.store.View, keyring: s.keyring, life: s.cfg.certificateLife()}
@@ -207,7 +213,7 @@ func (s *Server) openServices() (err error) {
 		return err
 	}
 	s.registry, err = registry.New(registry.Config{
-		Root: filepath.Join(s.cfg.Dir, "registry"), HTTPSecret: s.keyring.Digest([]byte("registry")),
+		Root: filepath.Join(s.cfg.Dir, registryDir), HTTPSecret: s.keyring.Digest([]byte("registry")),
 		Authorize: s.mayUseImages, Logger: s.cfg.Log,
 		ID: s.identity.Name().ID, Peers: s.peers, Client: s.asking, Shared: shared,
 	})
@@ -228,7 +234,9 @@ func (s *Server) openServices() (err error) {
 		Store:    s.store, Agents: tunnels{s}, Objects: s.sources, Secrets: secrets, Spread: s.spreadSource, Rand: randomSeed,
 		Vault: s.vault, Now: time.Now, Log: s.cfg.Log,
 		Bucket: func(at *state.BackupStore) (backups.Bucket, error) { return s.openBucket(at) },
+		Epoch:  s.epoch,
 	})
+	s.keeper = s.newKeeper()
 	s.targets = aws.NewTargets(s.aws())
 	s.provider = s.newProvider(secrets)
 	s.control = control.New(control.Config{
@@ -243,6 +251,7 @@ func (s *Server) openServices() (err error) {
 		History:          s.history.Read,
 		CheckDNSProvider: s.zones().Check,
 		CheckProvider:    s.provider.Check,
+		Recovery:         s.keeper,
 		CheckTargets:     s.targets.Check,
 		NextOf:           s.provider.Next,
 		AWSNumber:        s.aws().Number,
@@ -328,7 +337,9 @@ func (s *Server) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.lead(ctx) })
 	group.Go(func() error { return s.keepContent(ctx) })
-	group.Go(func() error { s.vault.Run(ctx); return nil })
+	if !s.isDrill() { // which reads only what it needs from the bucket
+		group.Go(func() error { s.vault.Run(ctx); return nil })
+	}
 	group.Go(func() error { return s.collect(ctx) })
 	group.Go(func() error {
 		s.history.Record(ctx, s.cfg.serverRecord(s.identity.Name().ID).Name,

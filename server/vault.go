@@ -1,21 +1,19 @@
 package server
 
 import (
-	"context"
 	"crypto/sha256"
 	"path/filepath"
-	"time"
 
-	"slipway/raftstore"
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/bucket"
 	"slipway/server/control"
+	"slipway/server/recovery"
 	"slipway/server/vault"
 )
 
-// vaultDir is the directory of the vault in the data directory.
-const vaultDir = "vault"
+// The directories of the vault and of the images in the data directory.
+const vaultDir, registryDir = "vault", "registry"
 
 // vaultKey returns the key of the vault. It does not change when the keyring is rotated.
 func vaultKey(keys *keyring.Keyring) vault.Key {
@@ -52,34 +50,11 @@ func (s *Server) vaultFolders() ([]bucket.Folder, error) {
 	if !ok {
 		return nil, nil
 	}
-	epoch, err := raftstore.Epoch(raftDir(s.cfg))
+	client, err := s.openBucket(at)
 	if err != nil {
 		return nil, err
 	}
-	client, err := s.openBucket(at)
-	return []bucket.Folder{{Client: client, Prefix: v.Rack().ClusterID + "/_" + epoch + "/vault/"}}, err
-}
-
-// mirrorVault copies the vault to the bucket that the rack has, until ctx ends.
-func (s *Server) mirrorVault(ctx context.Context) error {
-	for ctx.Err() == nil {
-		v := s.store.View()
-		at, _ := v.BackupStore()
-		same, changed := context.WithCancel(ctx)
-		go func() {
-			defer changed()
-			for now, err := at, error(nil); now == at; now, _ = v.BackupStore() {
-				if v, err = s.store.Next(same, v.Index()); err != nil {
-					return
-				}
-			}
-		}()
-		if folders, err := s.vaultFolders(); err == nil && len(folders) > 0 {
-			s.vault.NewMirror(folders[0], time.Now).Run(same)
-		}
-		<-same.Done()
-	}
-	return nil
+	return recovery.VaultFolders(v, client), nil
 }
 
 // openedBucket is a client with the settings that it was made from.

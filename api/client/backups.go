@@ -63,6 +63,18 @@ func (c *Client) SetBackupStore(ctx context.Context, s api.BackupStore, secretKe
 	}))
 }
 
+// SetRecoveryKey makes the rack put its state into the bucket, encrypted to an X25519 recipient of age. Without
+// replace, a rack that has a key refuses.
+func (c *Client) SetRecoveryKey(ctx context.Context, recipient string, replace bool) error {
+	return done(c.rpc.SetRecoveryKey(ctx,
+		&pb.SetRecoveryKeyRequest{Recipient: recipient, Replace: replace, RequestId: requestID()}))
+}
+
+// CheckBucket makes the rack read everything in its bucket, and store again what is missing or damaged there.
+func (c *Client) CheckBucket(ctx context.Context) (api.BackupStore, error) {
+	return one[api.BackupStore](c.rpc.CheckBucket(ctx, &pb.GetBackupStoreRequest{}))
+}
+
 // RemoveBackupStore makes the rack store backups only in the rack. The contents of the bucket stay there.
 func (c *Client) RemoveBackupStore(ctx context.Context) error {
 	return done(c.rpc.RemoveBackupStore(ctx, &pb.RemoveBackupStoreRequest{RequestId: requestID()}))

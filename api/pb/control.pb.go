@@ -1121,6 +1121,67 @@ func (x *RemoveBackupStoreRequest) GetRequestId() string {
 	return ""
 }
 
+// SetRecoveryKeyRequest has the public part of a recovery key. The rack never sees the other.
+type SetRecoveryKeyRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Recipient     string                 `protobuf:"bytes,1,opt,name=recipient,proto3" json:"recipient,omitempty"` // an X25519 recipient of age
+	Replace       bool                   `protobuf:"varint,2,opt,name=replace,proto3" json:"replace,omitempty"`    // if the rack has a key already
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRecoveryKeyRequest) Reset() {
+	*x = SetRecoveryKeyRequest{}
+	mi := &file_control_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRecoveryKeyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRecoveryKeyRequest) ProtoMessage() {}
+
+func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRecoveryKeyRequest.ProtoReflect.Descriptor instead.
+func (*SetRecoveryKeyRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *SetRecoveryKeyRequest) GetRecipient() string {
+	if x != nil {
+		return x.Recipient
+	}
+	return ""
+}
+
+func (x *SetRecoveryKeyRequest) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
+}
+
+func (x *SetRecoveryKeyRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type GetAWSRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1129,7 +1190,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1202,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1215,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{19}
+	return file_control_proto_rawDescGZIP(), []int{20}
 }
 
 type PutAWSRequest struct {
@@ -1168,7 +1229,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1241,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1254,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{20}
+	return file_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -1226,7 +1287,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1299,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1312,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{21}
+	return file_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -1272,7 +1333,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1284,7 +1345,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1297,7 +1358,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{22}
+	return file_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -1333,7 +1394,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1345,7 +1406,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1358,7 +1419,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{23}
+	return file_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -1400,7 +1461,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1412,7 +1473,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1425,7 +1486,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{24}
+	return file_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -1462,7 +1523,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1535,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1548,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{25}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -1529,7 +1590,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1541,7 +1602,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1554,7 +1615,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -1592,7 +1653,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +1665,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +1678,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -1665,7 +1726,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1738,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1751,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -1716,7 +1777,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1728,7 +1789,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1741,7 +1802,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -1761,7 +1822,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1773,7 +1834,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1786,7 +1847,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -1813,7 +1874,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1825,7 +1886,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1838,7 +1899,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -1871,7 +1932,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1883,7 +1944,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1896,7 +1957,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -1964,7 +2025,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1976,7 +2037,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1989,7 +2050,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -2010,7 +2071,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2022,7 +2083,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2035,7 +2096,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -2070,7 +2131,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2082,7 +2143,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2095,7 +2156,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -2131,7 +2192,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2143,7 +2204,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2156,7 +2217,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -2197,7 +2258,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2270,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2283,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -2260,7 +2321,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2333,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2346,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -2361,7 +2422,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2373,7 +2434,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2386,7 +2447,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -2463,7 +2524,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2475,7 +2536,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2488,7 +2549,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -2531,7 +2592,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2604,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2556,7 +2617,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -2662,7 +2723,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2674,7 +2735,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2687,7 +2748,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -2713,7 +2774,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2725,7 +2786,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2738,7 +2799,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -2756,7 +2817,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2829,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2842,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 type NodeRequest struct {
@@ -2794,7 +2855,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2806,7 +2867,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2819,7 +2880,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -2852,7 +2913,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2864,7 +2925,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2877,7 +2938,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -2937,7 +2998,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2949,7 +3010,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2962,7 +3023,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 type PlanUpgradeRequest struct {
@@ -2973,7 +3034,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2985,7 +3046,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2998,7 +3059,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 type FinishUpgradeRequest struct {
@@ -3010,7 +3071,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3022,7 +3083,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3035,7 +3096,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -3055,7 +3116,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3067,7 +3128,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3080,7 +3141,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -3105,7 +3166,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3178,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3191,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 type RotateAuthorityRequest struct {
@@ -3145,7 +3206,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3218,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3231,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -3196,7 +3257,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3208,7 +3269,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3221,7 +3282,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -3240,7 +3301,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3252,7 +3313,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3265,7 +3326,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -3283,7 +3344,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3356,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3369,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 type PushImageRequest struct {
@@ -3323,7 +3384,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3396,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3409,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -3373,7 +3434,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3446,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3459,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 type PutCertificateRequest struct {
@@ -3412,7 +3473,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3424,7 +3485,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3437,7 +3498,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -3471,7 +3532,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3483,7 +3544,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3496,7 +3557,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -3525,7 +3586,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3598,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3611,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -3589,7 +3650,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3601,7 +3662,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3614,7 +3675,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -3628,7 +3689,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3640,7 +3701,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3653,7 +3714,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -3686,7 +3747,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3698,7 +3759,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3711,7 +3772,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -3729,7 +3790,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3741,7 +3802,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3754,7 +3815,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 type PutDNSProviderRequest struct {
@@ -3772,7 +3833,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3784,7 +3845,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3797,7 +3858,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -3845,7 +3906,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3857,7 +3918,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3870,7 +3931,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -3895,7 +3956,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3907,7 +3968,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3920,7 +3981,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 type PutDrainRequest struct {
@@ -3936,7 +3997,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3948,7 +4009,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3961,7 +4022,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -4009,7 +4070,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4082,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4095,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -4059,7 +4120,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +4132,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4145,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 type PutRegistryRequest struct {
@@ -4099,7 +4160,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4111,7 +4172,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4124,7 +4185,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -4165,7 +4226,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4177,7 +4238,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4190,7 +4251,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -4215,7 +4276,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4227,7 +4288,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4240,7 +4301,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 type CreateTokenRequest struct {
@@ -4256,7 +4317,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4268,7 +4329,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4281,7 +4342,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -4329,7 +4390,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4341,7 +4402,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4354,7 +4415,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -4381,7 +4442,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4393,7 +4454,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4406,7 +4467,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -4433,7 +4494,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4445,7 +4506,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4458,7 +4519,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -4483,7 +4544,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4495,7 +4556,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4508,7 +4569,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 type OpenConsoleRequest struct {
@@ -4519,7 +4580,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4531,7 +4592,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4544,7 +4605,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 type SignInRequest struct {
@@ -4555,7 +4616,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4567,7 +4628,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4580,7 +4641,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 type SignOutRequest struct {
@@ -4591,7 +4652,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4603,7 +4664,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4616,7 +4677,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 type PassReply struct {
@@ -4629,7 +4690,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4641,7 +4702,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4654,7 +4715,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -4679,7 +4740,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4691,7 +4752,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4704,7 +4765,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 type PutPoolRequest struct {
@@ -4717,7 +4778,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4729,7 +4790,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4742,7 +4803,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -4771,7 +4832,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4783,7 +4844,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4796,7 +4857,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -4848,7 +4909,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4860,7 +4921,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4873,7 +4934,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -4991,7 +5052,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5003,7 +5064,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5016,7 +5077,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -5235,7 +5296,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5247,7 +5308,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5260,7 +5321,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Open) GetKind() string {
@@ -5385,7 +5446,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5397,7 +5458,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5410,7 +5471,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -5436,7 +5497,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5448,7 +5509,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5461,7 +5522,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -5481,7 +5542,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5493,7 +5554,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5506,7 +5567,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Failure) GetCode() string {
@@ -5612,7 +5673,12 @@ const file_control_proto_rawDesc = "" +
 	"request_id\x18\x06 \x01(\tR\trequestId\"9\n" +
 	"\x18RemoveBackupStoreRequest\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x01 \x01(\tR\trequestId\"\x0f\n" +
+	"request_id\x18\x01 \x01(\tR\trequestId\"n\n" +
+	"\x15SetRecoveryKeyRequest\x12\x1c\n" +
+	"\trecipient\x18\x01 \x01(\tR\trecipient\x12\x18\n" +
+	"\areplace\x18\x02 \x01(\bR\areplace\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"\x0f\n" +
 	"\rGetAWSRequest\"g\n" +
 	"\rPutAWSRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\fR\aaccount\x12\x1d\n" +
@@ -5959,7 +6025,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\xbeB\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xceC\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -6037,7 +6103,9 @@ const file_control_proto_rawDesc = "" +
 	"\x11StartPointRestore\x12\x18.slipway.v1.PointRequest\x1a\x14.slipway.v1.Document\x12I\n" +
 	"\x0eGetBackupStore\x12!.slipway.v1.GetBackupStoreRequest\x1a\x14.slipway.v1.Document\x12I\n" +
 	"\x0ePutBackupStore\x12!.slipway.v1.PutBackupStoreRequest\x1a\x14.slipway.v1.Document\x12L\n" +
-	"\x11RemoveBackupStore\x12$.slipway.v1.RemoveBackupStoreRequest\x1a\x11.slipway.v1.Empty\x129\n" +
+	"\x11RemoveBackupStore\x12$.slipway.v1.RemoveBackupStoreRequest\x1a\x11.slipway.v1.Empty\x12F\n" +
+	"\x0eSetRecoveryKey\x12!.slipway.v1.SetRecoveryKeyRequest\x1a\x11.slipway.v1.Empty\x12F\n" +
+	"\vCheckBucket\x12!.slipway.v1.GetBackupStoreRequest\x1a\x14.slipway.v1.Document\x129\n" +
 	"\x06GetAWS\x12\x19.slipway.v1.GetAWSRequest\x1a\x14.slipway.v1.Document\x129\n" +
 	"\x06PutAWS\x12\x19.slipway.v1.PutAWSRequest\x1a\x14.slipway.v1.Document\x12<\n" +
 	"\tRemoveAWS\x12\x1c.slipway.v1.RemoveAWSRequest\x1a\x11.slipway.v1.Empty\x12;\n" +
@@ -6116,7 +6184,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -6137,99 +6205,100 @@ var file_control_proto_goTypes = []any{
 	(*GetBackupStoreRequest)(nil),             // 16: slipway.v1.GetBackupStoreRequest
 	(*PutBackupStoreRequest)(nil),             // 17: slipway.v1.PutBackupStoreRequest
 	(*RemoveBackupStoreRequest)(nil),          // 18: slipway.v1.RemoveBackupStoreRequest
-	(*GetAWSRequest)(nil),                     // 19: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 20: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 21: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 22: slipway.v1.ServiceRequest
-	(*SetTimerRequest)(nil),                   // 23: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 24: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 25: slipway.v1.CloneAppRequest
-	(*ExpireAppRequest)(nil),                  // 26: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 27: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 28: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 29: slipway.v1.HasSourceReply
-	(*UploadSourceRequest)(nil),               // 30: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 31: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 32: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 33: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 34: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 35: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 36: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 37: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 38: slipway.v1.SetEnvRequest
-	(*ScaleRequest)(nil),                      // 39: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 40: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 41: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 42: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 43: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 44: slipway.v1.CapacityRequest
-	(*NodeRequest)(nil),                       // 45: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 46: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 47: slipway.v1.ListServersRequest
-	(*PlanUpgradeRequest)(nil),                // 48: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 49: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 50: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 51: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 52: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 53: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 54: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 55: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 56: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 57: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 58: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 59: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 60: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 61: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 62: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 63: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 64: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 65: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 66: slipway.v1.RemoveDNSProviderRequest
-	(*ListDrainsRequest)(nil),                 // 67: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 68: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 69: slipway.v1.DrainRequest
-	(*ListRegistriesRequest)(nil),             // 70: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 71: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 72: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 73: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 74: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 75: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 76: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 77: slipway.v1.RotateJoinTokenRequest
-	(*GetCallerRequest)(nil),                  // 78: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 79: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 80: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 81: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 82: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 83: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 84: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 85: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 86: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 87: slipway.v1.Frame
-	(*Open)(nil),                              // 88: slipway.v1.Open
-	(*Resize)(nil),                            // 89: slipway.v1.Resize
-	(*Exit)(nil),                              // 90: slipway.v1.Exit
-	(*Failure)(nil),                           // 91: slipway.v1.Failure
-	nil,                                       // 92: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 93: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 94: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 95: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 96: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 97: slipway.v1.RunRequest.EnvEntry
+	(*SetRecoveryKeyRequest)(nil),             // 19: slipway.v1.SetRecoveryKeyRequest
+	(*GetAWSRequest)(nil),                     // 20: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 21: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 22: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 23: slipway.v1.ServiceRequest
+	(*SetTimerRequest)(nil),                   // 24: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 25: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 26: slipway.v1.CloneAppRequest
+	(*ExpireAppRequest)(nil),                  // 27: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 28: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 29: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 30: slipway.v1.HasSourceReply
+	(*UploadSourceRequest)(nil),               // 31: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 32: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 33: slipway.v1.CreateBuildRequest
+	(*BuildChunk)(nil),                        // 34: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 35: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 36: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 37: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 38: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 39: slipway.v1.SetEnvRequest
+	(*ScaleRequest)(nil),                      // 40: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 41: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 42: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 43: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 44: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 45: slipway.v1.CapacityRequest
+	(*NodeRequest)(nil),                       // 46: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 47: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 48: slipway.v1.ListServersRequest
+	(*PlanUpgradeRequest)(nil),                // 49: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 50: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 51: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 52: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 53: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 54: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 55: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 56: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 57: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 58: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 59: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 60: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 61: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 62: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 63: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 64: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 65: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 66: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 67: slipway.v1.RemoveDNSProviderRequest
+	(*ListDrainsRequest)(nil),                 // 68: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 69: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 70: slipway.v1.DrainRequest
+	(*ListRegistriesRequest)(nil),             // 71: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 72: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 73: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 74: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 75: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 76: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 77: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 78: slipway.v1.RotateJoinTokenRequest
+	(*GetCallerRequest)(nil),                  // 79: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 80: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 81: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 82: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 83: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 84: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 85: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 86: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 87: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 88: slipway.v1.Frame
+	(*Open)(nil),                              // 89: slipway.v1.Open
+	(*Resize)(nil),                            // 90: slipway.v1.Resize
+	(*Exit)(nil),                              // 91: slipway.v1.Exit
+	(*Failure)(nil),                           // 92: slipway.v1.Failure
+	nil,                                       // 93: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 94: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 95: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 96: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 97: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 98: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	92,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	93,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	42,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	43,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	94,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	95,  // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	96,  // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	97,  // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	88,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	89,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	90,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	91,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	93,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	94,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	43,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	44,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	95,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	96,  // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	97,  // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	98,  // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	89,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	90,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	91,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	92,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 12: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 13: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 14: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -6237,11 +6306,11 @@ var file_control_proto_depIdxs = []int32{
 	7,   // 16: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
 	7,   // 17: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
 	7,   // 18: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	24,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	25,  // 20: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	26,  // 21: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	27,  // 22: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	22,  // 23: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	25,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	26,  // 20: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	27,  // 21: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	28,  // 22: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	23,  // 23: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
 	7,   // 24: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 25: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 26: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
@@ -6260,19 +6329,19 @@ var file_control_proto_depIdxs = []int32{
 	9,   // 39: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
 	7,   // 40: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
 	8,   // 41: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	28,  // 42: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	30,  // 43: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	32,  // 44: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	29,  // 42: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	31,  // 43: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	33,  // 44: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
 	7,   // 45: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
 	11,  // 46: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
 	11,  // 47: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	34,  // 48: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	35,  // 49: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	35,  // 48: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	36,  // 49: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
 	7,   // 50: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
 	11,  // 51: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	36,  // 52: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	37,  // 52: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
 	11,  // 53: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	38,  // 54: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	39,  // 54: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
 	11,  // 55: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
 	11,  // 56: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
 	11,  // 57: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
@@ -6280,8 +6349,8 @@ var file_control_proto_depIdxs = []int32{
 	11,  // 59: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
 	11,  // 60: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
 	7,   // 61: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	39,  // 62: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	22,  // 63: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	40,  // 62: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	23,  // 63: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
 	7,   // 64: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
 	11,  // 65: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
 	10,  // 66: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
@@ -6300,194 +6369,198 @@ var file_control_proto_depIdxs = []int32{
 	16,  // 79: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
 	17,  // 80: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
 	18,  // 81: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	19,  // 82: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	20,  // 83: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	21,  // 84: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	7,   // 85: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	23,  // 86: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	11,  // 87: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	85,  // 88: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	11,  // 89: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	11,  // 90: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	86,  // 91: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	87,  // 92: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	11,  // 93: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	22,  // 94: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	40,  // 95: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	41,  // 96: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	44,  // 97: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 98: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	45,  // 99: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	45,  // 100: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	46,  // 101: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	45,  // 102: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	83,  // 103: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	84,  // 104: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	47,  // 105: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	50,  // 106: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	48,  // 107: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	49,  // 108: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	51,  // 109: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	52,  // 110: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	53,  // 111: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	55,  // 112: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	56,  // 113: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	70,  // 114: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	71,  // 115: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	72,  // 116: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	57,  // 117: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	58,  // 118: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	59,  // 119: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	59,  // 120: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	60,  // 121: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	61,  // 122: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	62,  // 123: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	63,  // 124: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	64,  // 125: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	65,  // 126: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	66,  // 127: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	67,  // 128: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	68,  // 129: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	69,  // 130: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	69,  // 131: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	73,  // 132: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	74,  // 133: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	76,  // 134: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	77,  // 135: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	78,  // 136: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	79,  // 137: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	80,  // 138: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	81,  // 139: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 140: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 141: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 142: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 143: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 144: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 145: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 146: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 147: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	1,   // 148: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 149: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 150: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 151: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 152: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 153: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 154: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 155: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 156: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 157: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 158: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 159: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 160: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 161: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 162: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 163: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 164: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 165: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 166: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 167: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 168: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 169: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	29,  // 170: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	31,  // 171: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 172: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 173: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 174: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	33,  // 175: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 176: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	87,  // 177: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 178: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 179: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 180: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	37,  // 181: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 182: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 183: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 184: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 185: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 186: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 187: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 188: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 189: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 190: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 191: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 192: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 193: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 194: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 195: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 196: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 197: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 198: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	33,  // 199: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 200: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 201: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 202: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 203: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 204: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 205: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 206: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 207: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 208: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 209: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	1,   // 210: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 211: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 212: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 213: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 214: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 215: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 216: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 217: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 218: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 219: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	87,  // 220: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 221: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 222: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 223: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 224: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 225: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 226: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 227: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 228: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 229: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 230: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 231: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 232: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 233: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 234: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 235: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 236: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	2,   // 237: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 238: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	54,  // 239: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 240: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 241: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 242: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 243: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 244: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 245: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 246: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 247: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 248: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 249: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 250: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 251: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 252: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 253: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 254: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 255: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	2,   // 256: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 257: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 258: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 259: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	2,   // 260: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	75,  // 261: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 262: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	75,  // 263: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 264: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	82,  // 265: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	82,  // 266: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 267: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	140, // [140:268] is the sub-list for method output_type
-	12,  // [12:140] is the sub-list for method input_type
+	19,  // 82: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	16,  // 83: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	20,  // 84: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	21,  // 85: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	22,  // 86: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	7,   // 87: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	24,  // 88: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	11,  // 89: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	86,  // 90: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	11,  // 91: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	11,  // 92: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	87,  // 93: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	88,  // 94: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	11,  // 95: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	23,  // 96: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	41,  // 97: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	42,  // 98: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	45,  // 99: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 100: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	46,  // 101: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	46,  // 102: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	47,  // 103: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	46,  // 104: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	84,  // 105: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	85,  // 106: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	48,  // 107: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	51,  // 108: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	49,  // 109: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	50,  // 110: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	52,  // 111: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	53,  // 112: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	54,  // 113: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	56,  // 114: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	57,  // 115: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	71,  // 116: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	72,  // 117: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	73,  // 118: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	58,  // 119: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	59,  // 120: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	60,  // 121: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	60,  // 122: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	61,  // 123: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	62,  // 124: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	63,  // 125: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	64,  // 126: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	65,  // 127: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	66,  // 128: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	67,  // 129: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	68,  // 130: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	69,  // 131: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	70,  // 132: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	70,  // 133: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	74,  // 134: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	75,  // 135: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	77,  // 136: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	78,  // 137: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	79,  // 138: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	80,  // 139: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	81,  // 140: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	82,  // 141: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 142: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 143: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 144: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 145: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 146: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 147: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 148: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 149: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	1,   // 150: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 151: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 152: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 153: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 154: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 155: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 156: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 157: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 158: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 159: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 160: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 161: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 162: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 163: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 164: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 165: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 166: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 167: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 168: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 169: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 170: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 171: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	30,  // 172: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	32,  // 173: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 174: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 175: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 176: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	34,  // 177: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 178: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	88,  // 179: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 180: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 181: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 182: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	38,  // 183: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 184: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 185: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 186: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 187: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 188: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 189: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 190: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 191: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 192: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 193: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 194: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 195: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 196: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 197: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 198: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 199: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 200: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	34,  // 201: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 202: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 203: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 204: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 205: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 206: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 207: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 208: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 209: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 210: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 211: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 212: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 213: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 214: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 215: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 216: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 217: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 218: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 219: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 220: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 221: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 222: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 223: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	88,  // 224: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 225: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 226: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 227: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 228: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 229: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 230: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 231: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 232: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 233: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 234: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 235: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 236: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 237: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 238: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 239: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 240: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	2,   // 241: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 242: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	55,  // 243: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 244: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 245: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 246: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 247: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 248: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 249: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 250: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 251: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 252: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 253: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 254: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 255: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 256: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 257: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 258: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 259: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	2,   // 260: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 261: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 262: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 263: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	2,   // 264: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	76,  // 265: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 266: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	76,  // 267: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 268: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	83,  // 269: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	83,  // 270: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 271: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	142, // [142:272] is the sub-list for method output_type
+	12,  // [12:142] is the sub-list for method input_type
 	12,  // [12:12] is the sub-list for extension type_name
 	12,  // [12:12] is the sub-list for extension extendee
 	0,   // [0:12] is the sub-list for field type_name
@@ -6498,16 +6571,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[39].OneofWrappers = []any{}
-	file_control_proto_msgTypes[41].OneofWrappers = []any{
+	file_control_proto_msgTypes[40].OneofWrappers = []any{}
+	file_control_proto_msgTypes[42].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[46].OneofWrappers = []any{}
-	file_control_proto_msgTypes[87].OneofWrappers = []any{
+	file_control_proto_msgTypes[47].OneofWrappers = []any{}
+	file_control_proto_msgTypes[88].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -6527,7 +6600,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   98,
+			NumMessages:   99,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -95,6 +95,8 @@ const (
 	Control_GetBackupStore_FullMethodName             = "/slipway.v1.Control/GetBackupStore"
 	Control_PutBackupStore_FullMethodName             = "/slipway.v1.Control/PutBackupStore"
 	Control_RemoveBackupStore_FullMethodName          = "/slipway.v1.Control/RemoveBackupStore"
+	Control_SetRecoveryKey_FullMethodName             = "/slipway.v1.Control/SetRecoveryKey"
+	Control_CheckBucket_FullMethodName                = "/slipway.v1.Control/CheckBucket"
 	Control_GetAWS_FullMethodName                     = "/slipway.v1.Control/GetAWS"
 	Control_PutAWS_FullMethodName                     = "/slipway.v1.Control/PutAWS"
 	Control_RemoveAWS_FullMethodName                  = "/slipway.v1.Control/RemoveAWS"
@@ -244,6 +246,9 @@ type ControlClient interface {
 	// PutBackupStore has the rack keep backups in a bucket as well. It writes to it first, and reads that back.
 	PutBackupStore(ctx context.Context, in *PutBackupStoreRequest, opts ...grpc.CallOption) (*Document, error)
 	RemoveBackupStore(ctx context.Context, in *RemoveBackupStoreRequest, opts ...grpc.CallOption) (*Empty, error)
+	SetRecoveryKey(ctx context.Context, in *SetRecoveryKeyRequest, opts ...grpc.CallOption) (*Empty, error)
+	// CheckBucket reads everything in the bucket, and has what is missing or damaged stored again.
+	CheckBucket(ctx context.Context, in *GetBackupStoreRequest, opts ...grpc.CallOption) (*Document, error)
 	// The operator's account at AWS, which holds resources of apps.
 	GetAWS(ctx context.Context, in *GetAWSRequest, opts ...grpc.CallOption) (*Document, error)
 	PutAWS(ctx context.Context, in *PutAWSRequest, opts ...grpc.CallOption) (*Document, error)
@@ -1094,6 +1099,26 @@ func (c *controlClient) RemoveBackupStore(ctx context.Context, in *RemoveBackupS
 	return out, nil
 }
 
+func (c *controlClient) SetRecoveryKey(ctx context.Context, in *SetRecoveryKeyRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_SetRecoveryKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) CheckBucket(ctx context.Context, in *GetBackupStoreRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_CheckBucket_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) GetAWS(ctx context.Context, in *GetAWSRequest, opts ...grpc.CallOption) (*Document, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
@@ -1778,6 +1803,9 @@ type ControlServer interface {
 	// PutBackupStore has the rack keep backups in a bucket as well. It writes to it first, and reads that back.
 	PutBackupStore(context.Context, *PutBackupStoreRequest) (*Document, error)
 	RemoveBackupStore(context.Context, *RemoveBackupStoreRequest) (*Empty, error)
+	SetRecoveryKey(context.Context, *SetRecoveryKeyRequest) (*Empty, error)
+	// CheckBucket reads everything in the bucket, and has what is missing or damaged stored again.
+	CheckBucket(context.Context, *GetBackupStoreRequest) (*Document, error)
 	// The operator's account at AWS, which holds resources of apps.
 	GetAWS(context.Context, *GetAWSRequest) (*Document, error)
 	PutAWS(context.Context, *PutAWSRequest) (*Document, error)
@@ -2086,6 +2114,12 @@ func (UnimplementedControlServer) PutBackupStore(context.Context, *PutBackupStor
 }
 func (UnimplementedControlServer) RemoveBackupStore(context.Context, *RemoveBackupStoreRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveBackupStore not implemented")
+}
+func (UnimplementedControlServer) SetRecoveryKey(context.Context, *SetRecoveryKeyRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetRecoveryKey not implemented")
+}
+func (UnimplementedControlServer) CheckBucket(context.Context, *GetBackupStoreRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckBucket not implemented")
 }
 func (UnimplementedControlServer) GetAWS(context.Context, *GetAWSRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetAWS not implemented")
@@ -3485,6 +3519,42 @@ func _Control_RemoveBackupStore_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_SetRecoveryKey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetRecoveryKeyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).SetRecoveryKey(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_SetRecoveryKey_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).SetRecoveryKey(ctx, req.(*SetRecoveryKeyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_CheckBucket_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetBackupStoreRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).CheckBucket(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_CheckBucket_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).CheckBucket(ctx, req.(*GetBackupStoreRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_GetAWS_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetAWSRequest)
 	if err := dec(in); err != nil {
@@ -4758,6 +4828,14 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveBackupStore",
 			Handler:    _Control_RemoveBackupStore_Handler,
+		},
+		{
+			MethodName: "SetRecoveryKey",
+			Handler:    _Control_SetRecoveryKey_Handler,
+		},
+		{
+			MethodName: "CheckBucket",
+			Handler:    _Control_CheckBucket_Handler,
 		},
 		{
 			MethodName: "GetAWS",

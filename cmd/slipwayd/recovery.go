@@ -13,28 +13,33 @@ import (
 	"slipway/server"
 )
 
-// oneBackup accepts the path of a backup.
-func oneBackup(_ *cobra.Command, args []string) error {
-	if len(args) != 1 {
-		return api.Errorf(api.CodeInvalid, "name the backup to restore, such as: slipwayd restore rack.backup")
-	}
-	return nil
-}
-
-// restoreCommand creates the first server of a rack from a backup.
+// restoreCommand creates the first server of a rack from a backup, or the whole rack from its bucket.
 func restoreCommand() *cobra.Command {
 	var f serverFlags
 	var passphrase string
+	whole := comeback{server: &f, setup: packageSetup()}
 	cmd := &cobra.Command{
-		Use: "restore FILE", Short: "Restore a rack from a backup", Args: oneBackup,
-		Long: `Create the data directory of a server from a backup that "slipway rack backup" wrote, then start the server.
-The rack has its apps, releases, environments and tokens again. Backups have no images: if no node has the image
-of an app, deploy the app from source again. Start agents with --join; other servers join with an empty data
-directory.
+		Use: "restore {--bucket NAME | FILE}", Short: "Restore a rack from its bucket, or from a backup",
+		Long: `With --bucket: bring a whole rack back on this empty machine, with its apps, databases and volumes. You are
+asked for the secret key of the bucket and for the recovery key, unless you name files; without a terminal, they
+are the two lines of standard input. The command starts the services of the package as "slipwayd setup" does,
+waits for the apps, and fails if one has not come back. With --dev it starts "slipwayd dev" in the background
+instead, with the flags after "--". Switch off what is left of the old rack first.
 
-With the package, --dir is /var/lib/slipway/server.`,
-		Example: "  slipwayd restore rack.backup --passphrase-file key --dir /var/lib/slipway/server --advertise 192.0.2.1",
+With FILE: create the data directory of a server from a backup that "slipway rack backup" wrote, then start the
+server. The rack has its apps, releases, environments and tokens again. Backups have no images: if no node has the
+image of an app, deploy the app from source again. Start agents with --join; other servers join with an empty data
+directory. With the package, --dir is /var/lib/slipway/server.`,
+		Example: "  slipwayd restore --bucket backups --endpoint https://s3.example.com --access-key AK\n" +
+			"  slipwayd restore rack.backup --passphrase-file key --dir /var/lib/slipway/server --advertise 192.0.2.1",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if whole.bucket.at.Bucket != "" {
+				return whole.run(cmd, args)
+			}
+			if len(args) != 1 {
+				return api.Errorf(api.CodeInvalid,
+					"name the backup to restore, such as: slipwayd restore rack.backup; or the bucket, with --bucket")
+			}
 			if err := f.applyAdvertise(cmd); err != nil {
 				return err
 			}
@@ -54,6 +59,7 @@ With the package, --dir is /var/lib/slipway/server.`,
 	}
 	f.register(cmd)
 	f.registerCluster(cmd)
+	whole.register(cmd)
 	cmd.Flags().StringVar(&passphrase, "passphrase-file", "", "file with the passphrase; standard input if empty")
 	for _, name := range []string{"bootstrap", "join", "token-file", "network", "rack"} { // the backup determines these
 		cmd.Flag(name).Hidden = true

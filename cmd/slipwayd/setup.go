@@ -33,8 +33,13 @@ type setup struct {
 	run func(ctx context.Context, stdin, program string, args ...string) (string, error)
 }
 
+// packageSetup returns a setup with the directories of the package.
+func packageSetup() setup {
+	return setup{etc: "/etc/slipway", data: "/var/lib/slipway", run: runProgram}
+}
+
 func setupCommand() *cobra.Command {
-	s := setup{etc: "/etc/slipway", data: "/var/lib/slipway", run: runProgram}
+	s := packageSetup()
 	cmd := &cobra.Command{
 		Use: "setup --domain apps.example.com", Short: "Set up a public rack on this machine", Args: cobra.NoArgs,
 		Long: `Set up a rack on this machine: a server and a node, as systemd services that start again after a reboot.
@@ -66,13 +71,18 @@ func runProgram(ctx context.Context, stdin, program string, args ...string) (str
 	return string(out), nil
 }
 
-// complete checks the options, and finds the address if none was given.
+// complete checks the options and the machine.
 func (s *setup) complete() error {
 	domain, err := idna.Lookup.ToASCII(strings.TrimSuffix(s.domain, "."))
 	if s.domain == "" || err != nil || strings.ContainsAny(domain, ":/*") {
 		return api.Errorf(api.CodeInvalid, "--domain %q is not a domain, such as apps.example.com", s.domain)
 	}
 	s.domain = domain
+	return s.checkMachine()
+}
+
+// checkMachine checks that services can be started here, and finds the address if none was given.
+func (s *setup) checkMachine() error {
 	if _, err := os.Stat(filepath.Join(s.etc, "server.env")); err != nil {
 		return api.Errorf(api.CodeNotFound,
 			"the package is not installed (%w); build and install it: make deb && apt-get install ./bin/slipway_*.deb", err)
@@ -90,32 +100,12 @@ func (s *setup) complete() error {
 	return nil
 }
 
-// make runs the steps in order. A step that was done before changes nothing.
+// make creates the rack, and says how to use it.
 func (s *setup) make(ctx context.Context) error {
-	main, addr := filepath.Join(s.data, "server"), s.address+":7420"
-	fmt.Fprintf(s.out, "Starting the server at %s...\n", s.address)
-	err := s.start(ctx, "server", filepath.Join(main, "machine"), "--bootstrap", "--advertise "+s.address,
-		"--rack main --domain "+s.domain+" --http 80 --https 443")
-	if err != nil {
+	if _, err := s.startAll(ctx); err != nil {
 		return err
 	}
-	trust, token := filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile)
-	access, err := readAccess(addr, trust, token)
-	if err != nil {
-		return err
-	}
-	if _, err := s.run(ctx, access.Token, "slipway", "login", addr, "--ca", trust); err != nil {
-		return err
-	}
-	fmt.Fprintln(s.out, "Starting the node...")
-	join := "--join " + addr + " --token-file " + filepath.Join(main, server.JoinAgentTokenFile)
-	if err := s.start(ctx, "agent", filepath.Join(s.data, "machine"), join,
-		"--node-addr "+s.address+" --router-host 0.0.0.0", "--http 80 --https 443"); err != nil {
-		return err
-	}
-	if err := awaitNode(ctx, access); err != nil {
-		return err
-	}
+	main := filepath.Join(s.data, "server")
 	fmt.Fprintf(s.out, `
 The rack is ready. Point *.%[1]s to this machine, then deploy an app from its directory:
   slipway deploy
@@ -123,8 +113,34 @@ It answers at https://<service>.<app>.%[1]s.
 
 To use the rack from your own computer, copy these two files there, then log in. The second one is secret:
   slipway login %[2]s --ca %[3]s < %[4]s
-`, s.domain, addr, trust, token)
+`, s.domain, s.address+":7420", filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile))
 	return nil
+}
+
+// startAll runs the steps in order. A step that was done before changes nothing.
+func (s *setup) startAll(ctx context.Context) (access client.Context, err error) {
+	main, addr := filepath.Join(s.data, "server"), s.address+":7420"
+	fmt.Fprintf(s.out, "Starting the server at %s...\n", s.address)
+	err = s.start(ctx, "server", filepath.Join(main, "machine"), "--bootstrap", "--advertise "+s.address,
+		"--rack main --domain "+s.domain+" --http 80 --https 443")
+	if err != nil {
+		return access, err
+	}
+	trust, token := filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile)
+	access, err = readAccess(addr, trust, token)
+	if err != nil {
+		return access, err
+	}
+	if _, err := s.run(ctx, access.Token, "slipway", "login", addr, "--ca", trust); err != nil {
+		return access, err
+	}
+	fmt.Fprintln(s.out, "Starting the node...")
+	join := "--join " + addr + " --token-file " + filepath.Join(main, server.JoinAgentTokenFile)
+	if err := s.start(ctx, "agent", filepath.Join(s.data, "machine"), join,
+		"--node-addr "+s.address+" --router-host 0.0.0.0", "--http 80 --https 443"); err != nil {
+		return access, err
+	}
+	return access, awaitNode(ctx, access)
 }
 
 // start starts a service. The flags that create or join a rack are removed once the machine has an identity: a machine

@@ -23,7 +23,8 @@ var all = flag.Bool("all", false, "run the apps, which takes minutes; see: make 
 type app struct {
 	*rig.Test
 	*visitor
-	name string
+	name   string
+	bucket rig.Bucket
 }
 
 // start starts a rack with the images that an app needs.
@@ -42,7 +43,7 @@ func start(t *testing.T, name, database string) app {
 			t.Log(log[max(0, len(log)-10000):])
 		}
 	})
-	return app{r, visit(r, name), name}
+	return app{r, visit(r, name), name, r.SetBucket(startMinIO(t))}
 }
 
 // typed runs a command of the CLI for the app.

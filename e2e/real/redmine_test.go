@@ -50,6 +50,18 @@ func TestRedmine(t *testing.T) {
 	tracker.open(issue.url.Path).shows(subject)
 	tracker.open(uploaded).shows(string(picture))
 	tracker.isWell()
+
+	// No backup has this one. It comes back from the WAL.
+	const last = "The last boat has left"
+	tracker.typed("volumes", "backup")
+	latest := tracker.open("/projects/harbour/issues/new").submit("issue[subject]", fields{"issue[subject]": last}).shows(last)
+	tracker.comesBack("database")
+	tracker.open(latest.url.Path).shows(last)
+	tracker.open(issue.url.Path).shows(subject)
+	tracker.open(notes).shows(note)
+	tracker.open(uploaded).shows(string(picture))
+	tracker.open("/projects/harbour/issues/new").submit("issue[subject]", fields{"issue[subject]": "Back"}).shows("Back")
+	tracker.isWell()
 }
 
 // assign makes the administrator a member of the project, and gives them an issue.

@@ -48,7 +48,17 @@ func TestWordPress(t *testing.T) {
 		blog.open(blog.open("/wp-admin/edit.php").find(`href="([^"]*post=` + id + `&[^"]*action=trash[^"]*)"`))
 	})
 	reader.open(uploaded).shows(string(picture))
-	writePost(blog, "After the restore", time.Now())
+	latest := writePost(blog, "After the restore", time.Now())
+	blog.isWell()
+
+	blog.typed("volumes", "backup")
+	blog.typed("resources", "backup", "database")
+	blog.comesBack()
+	reader.open(latest).shows("After the restore")
+	reader.open(post).shows(title)
+	reader.open(scheduled).shows(later)
+	reader.open(uploaded).shows(string(picture))
+	writePost(blog, "Back from the bucket", time.Now())
 	blog.isWell()
 }
 

@@ -229,6 +229,8 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.putBackupStore(cmd.Store)
 	case RemoveBackupStore:
 		return c.removeBackupStore()
+	case recoveryCommand:
+		return c.changeRecovery(cmd)
 	case PutLogDrain:
 		return c.putDrain(cmd.Drain)
 	case RemoveLogDrain:

@@ -76,6 +76,9 @@ func (c *change) putBackupStore(s BackupStore) *api.Error {
 	if s.Endpoint == "" || s.Bucket == "" || s.AccessKey == "" || len(s.Sealed) == 0 {
 		return api.Errorf(api.CodeInvalid, "a bucket for backups needs an endpoint, a name and keys")
 	}
+	if s.URL() != c.Recovery().Life.Bucket {
+		c.leaveBucket()
+	}
 	s.Changed = c.at
 	c.saveBackupStore(s)
 	c.event("backups.store", "", s.URL(), "gets every backup from now on")
@@ -89,6 +92,7 @@ func (c *change) removeBackupStore() *api.Error {
 		return api.Errorf(api.CodeNotFound, "the rack has no bucket for backups; set one with: slipway rack bucket set")
 	}
 	c.eraseBackupStore()
+	c.leaveBucket()
 	c.event("backups.store", "", s.URL(), "gets no backups any more")
 	return nil
 }

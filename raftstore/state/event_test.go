@@ -25,6 +25,7 @@ var byMachines = []Command{
 	BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{}, // see standby_test.go
 	RegisterNode{}, UpdateProcesses{}, AckRoutes{}, ApplyPlan{}, SetWant{}, UpdateDeployment{}, SetRoutes{}, ChangeRoutes{}, SetReady{}, SetDesired{},
 	SetNodeStatus{}, StartBuild{}, Autoscale{}, Reap{}, PurgeApp{}, PutServer{}, PutHolding{}, RunTimer{}, PurgeService{},
+	SetRecoveryKey{}, BeginLife{}, NoteBucket{}, BeginComeback{}, NoteComeback{}, // see testdata/recovery.txt
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},
 	GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{}, // see volume_test.go
 	PutRehearsal{},

@@ -65,6 +65,7 @@ func Later() map[uint32][]Command {
 			NoteArchive{}, MarkArchive{},
 			AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
 			BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{},
+			SetRecoveryKey{}, BeginLife{}, NoteBucket{}, BeginComeback{}, NoteComeback{},
 			ReportDisk{}, RefuseTwin{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},
 			BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{},

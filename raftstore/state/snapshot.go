@@ -88,6 +88,7 @@ func (c *change) stored() []stored {
 		indexed("timer", c.timers, c.saveTimer),
 		indexed("backup", c.backups, c.saveBackup),
 		plain(c, "backup_store", &c.backupStore),
+		plain(c, "recovery", &c.recovery),
 		plain(c, "leftover", &c.leftovers),
 		indexed("volume", c.volumes, c.saveVolume),
 		events("audit", c.eventsOf(true)),

@@ -26,6 +26,7 @@ var commands = func() map[string]reflect.Type {
 		PutServer{}, RemoveServer{}, PutAuthority{}, SwitchAuthority{}, LeaveBehind{}, RemoveAuthority{}, PutHolding{},
 		PutServer{}, RaiseFormat{}, MoveHost{}, UndeleteApp{}, PurgeApp{}, PutRegistry{}, RemoveRegistry{}, SetTimer{}, RunTimer{}, PurgeService{}, PutBackup{}, DropBackup{},
 		PutBackupStore{}, RemoveBackupStore{}, StoreBackup{}, DropLeftovers{},
+		SetRecoveryKey{}, BeginLife{}, NoteBucket{}, BeginComeback{}, NoteComeback{},
 		PutCertificate{}, FailCertificate{}, RenewCertificate{}, RemoveCertificate{}, SetChallenges{}, PutCertifier{}, RemoveCertifier{},
 		PutOrder{}, PutDNSProvider{}, RemoveDNSProvider{}, PutTicketKeys{}, UseCertificate{},
 		PutLogDrain{}, RemoveLogDrain{},

@@ -54,6 +54,7 @@ type View struct {
 	timers       table.Table[*Timer]
 	backups      table.Table[*api.Backup]       // by app/resource/id
 	backupStore  table.Table[*BackupStore]      // one or none
+	recovery     table.Table[*Recovery]         // one or none
 	leftovers    table.Table[*Leftover]         // keyed as backups
 	volumes      table.Table[*api.VolumeRecord] // by app/service/id
 	audit        table.Table[*api.Event]        // of users; keyed by number, as history

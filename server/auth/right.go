@@ -166,6 +166,8 @@ func runRules() map[string]rule {
 		control + "GetBackupStore":    admin,
 		control + "PutBackupStore":    admin,
 		control + "RemoveBackupStore": admin,
+		control + "SetRecoveryKey":    admin,
+		control + "CheckBucket":       admin,
 
 		control + "GetAWS":    admin,
 		control + "PutAWS":    admin,

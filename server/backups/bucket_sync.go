@@ -1,9 +1,8 @@
 package backups
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -29,20 +28,27 @@ type Bucket interface {
 
 // The intervals of the work on the bucket.
 const (
-	syncPause = 5 * time.Second  // between two checks for work
-	syncRetry = 10 * time.Minute // after an error
+	syncPause = time.Second // between two checks for work
+	// The wait after an error doubles from retryMin to retryMax.
+	retryMin, retryMax = 5 * time.Second, 10 * time.Minute
 )
 
 // runBucketSync keeps all backups of the rack in its bucket, and removes what the rack has removed, until ctx ends.
 func (r *Runner) runBucketSync(ctx context.Context) {
 	var tried *state.BackupStore
-	var failed time.Time // when the last attempt failed; zero if it succeeded
+	var again time.Time     // when to try after an error
+	var retry time.Duration // zero if the last attempt succeeded
+	var err error
 	for v := r.cfg.Store.View(); ; {
-		set, _ := v.BackupStore()
-		if set != tried || r.cfg.Now().Sub(failed) >= syncRetry {
-			err := r.syncBucket(ctx, v)
-			if tried, failed = set, (time.Time{}); err != nil && ctx.Err() == nil {
-				failed = r.cfg.Now()
+		if set, _ := v.BackupStore(); set != tried {
+			tried, retry = set, 0
+		}
+		if retry == 0 || !r.cfg.Now().Before(again) || errors.Is(err, errGone) && hasFresh(v) {
+			if err = r.syncBucket(ctx, v); err == nil {
+				retry = 0
+			} else if ctx.Err() == nil {
+				retry = min(max(2*retry, retryMin), retryMax)
+				again = r.cfg.Now().Add(retry)
 				r.cfg.Log.Warn("backups not in the bucket yet", "err", err)
 			}
 		}
@@ -51,7 +57,7 @@ func (r *Runner) runBucketSync(ctx context.Context) {
 			return
 		case <-time.After(syncPause):
 		}
-		wait, cancel := context.WithTimeout(ctx, syncRetry)
+		wait, cancel := context.WithTimeout(ctx, cmp.Or(retry, retryMax))
 		if next, err := r.cfg.Store.Next(wait, v.Index()); err == nil {
 			v = next
 		}
@@ -59,9 +65,25 @@ func (r *Runner) runBucketSync(ctx context.Context) {
 	}
 }
 
+// errGone is in the error about a backup that cannot be read any more. It must not delay the next one.
+var errGone = errors.New("no copy is left")
+
+// hasFresh reports whether a backup waits that the bucket was not offered yet.
+func hasFresh(v *state.View) bool {
+	for b := range v.AllBackups() {
+		if b.Status.Kept() && b.Digest != "" && b.Elsewhere == "" && b.StoreProblem == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // syncBucket stores the backups that the bucket lacks, the newest first, and removes leftovers. It stops if the bucket
 // fails. If no server has a backup any more, the others are still stored.
 func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
+	if known := v.Recovery(); known.Drill || known.Life.ID != "" && known.Life.Epoch != r.cfg.Epoch {
+		return nil // the folder is that of another rack
+	}
 	s, ok := v.BackupStore()
 	if !ok {
 		return r.dropLeftovers(ctx, v, "", nil)
@@ -82,10 +104,10 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 		f, err := r.open(ctx, b)
 		gone := err != nil
 		if !gone {
-			err = r.upload(ctx, bucket, b, f)
+			err = r.upload(ctx, bucket, v.DumpFolders()[0], b, f)
 			f.Close()
 		}
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || r.cfg.Store.View().DumpFolders()[0] != v.DumpFolders()[0] {
 			return ctx.Err()
 		}
 		note := state.StoreBackup{Name: state.BackupName(b), Elsewhere: s.URL()}
@@ -100,14 +122,16 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 		if err != nil && !gone {
 			return err
 		}
-		lost = errors.Join(lost, err)
+		if gone {
+			lost = errors.Join(lost, fmt.Errorf("%w: %w", errGone, err))
+		}
 	}
 	return errors.Join(lost, r.dropLeftovers(ctx, v, s.URL(), bucket))
 }
 
 // upload stores an archive and reads it back. Only then does it count as stored.
-func (r *Runner) upload(ctx context.Context, bucket Bucket, b *api.Backup, f *os.File) error {
-	name := r.objectName(state.BackupName(b))
+func (r *Runner) upload(ctx context.Context, bucket Bucket, folder string, b *api.Backup, f *os.File) error {
+	name := folder + state.BackupName(b)
 	info, err := f.Stat()
 	if err != nil {
 		return err
@@ -115,24 +139,11 @@ func (r *Runner) upload(ctx context.Context, bucket Bucket, b *api.Backup, f *os
 	if err := bucket.Put(ctx, name, f, info.Size()); err != nil {
 		return err
 	}
-	back, err := bucket.Get(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer back.Close()
-	sum := sha256.New()
-	if _, err := io.Copy(sum, back); err != nil {
-		return err
-	}
-	if "sha256:"+hex.EncodeToString(sum.Sum(nil)) != b.Digest {
+	whole, err := isWhole(ctx, bucket, name, b.Digest, true)
+	if err == nil && !whole {
 		return api.Errorf(api.CodeInternal, "what the bucket has is not what was stored there")
 	}
-	return nil
-}
-
-// objectName returns the name of an archive in the bucket. Several racks may share a bucket.
-func (r *Runner) objectName(name string) string {
-	return r.cfg.Store.View().Rack().ClusterID + "/" + name
+	return err
 }
 
 // dropLeftovers removes the archives that the rack has removed. Those in another bucket stay there.
@@ -141,7 +152,7 @@ func (r *Runner) dropLeftovers(ctx context.Context, v *state.View, url string, b
 	var failed error
 	for l := range v.Leftovers() {
 		if l.Store == url {
-			if failed = bucket.Remove(ctx, r.objectName(l.Name)); failed != nil {
+			if failed = bucket.Remove(ctx, v.DumpFolders()[0]+l.Name); failed != nil {
 				break
 			}
 		}
@@ -160,7 +171,8 @@ func (r *Runner) open(ctx context.Context, b *api.Backup) (*os.File, error) {
 	if api.CodeOf(err) != api.CodeNotFound {
 		return f, err
 	}
-	if err = r.cfg.Objects.Fetch(ctx, b.Digest); api.CodeOf(err) == api.CodeNotFound && b.Elsewhere != "" {
+	inherited := len(r.cfg.Store.View().DumpFolders()) > 1
+	if err = r.cfg.Objects.Fetch(ctx, b.Digest); api.CodeOf(err) == api.CodeNotFound && (b.Elsewhere != "" || inherited) {
 		err = r.download(ctx, b)
 	}
 	if err != nil {
@@ -169,28 +181,37 @@ func (r *Runner) open(ctx context.Context, b *api.Backup) (*os.File, error) {
 	return r.cfg.Objects.Open(b.Digest)
 }
 
-// download copies an archive that no server has from the bucket to this server.
+// download copies an archive that no server has from the bucket to this server. A rack that was restored also looks in
+// the folders of the racks before it.
 func (r *Runner) download(ctx context.Context, b *api.Backup) error {
-	s, ok := r.cfg.Store.View().BackupStore()
-	if !ok || s.URL() != b.Elsewhere {
-		return api.Errorf(api.CodeUnavailable,
-			"no server has it, but %s, which is not the bucket of the rack now; set it again: slipway rack bucket set",
-			b.Elsewhere)
+	v := r.cfg.Store.View()
+	s, ok := v.BackupStore()
+	if !ok || b.Elsewhere != "" && s.URL() != b.Elsewhere {
+		return api.Errorf(api.CodeUnavailable, "no server has it, but %s, which is not the bucket of the rack now; "+
+			"set it again: slipway rack bucket set", cmp.Or(b.Elsewhere, "perhaps a former bucket"))
 	}
 	bucket, err := r.cfg.Bucket(s)
 	if err != nil {
 		return err
 	}
-	in, err := bucket.Get(ctx, r.objectName(state.BackupName(b)))
-	if err != nil {
-		return err
+	var failed error
+	for _, folder := range v.DumpFolders() {
+		in, err := bucket.Get(ctx, folder+state.BackupName(b))
+		if err != nil {
+			return err
+		}
+		digest, _, err := r.cfg.Objects.Put(ctx, in, 1<<62)
+		if in.Close(); err == nil && digest != b.Digest {
+			err = damagedError{fmt.Errorf("what bucket %s has is not what was stored there", s.URL())}
+		}
+		if err == nil {
+			return nil
+		}
+		if failed == nil || api.CodeOf(failed) == api.CodeNotFound {
+			failed = err
+		}
 	}
-	defer in.Close()
-	digest, _, err := r.cfg.Objects.Put(ctx, in, 1<<62)
-	if err == nil && digest != b.Digest {
-		err = damagedError{fmt.Errorf("what bucket %s has is not what was stored there", b.Elsewhere)}
-	}
-	return err
+	return failed
 }
 
 // CheckStore checks that a bucket can store backups. It returns what the operator may want to change there.

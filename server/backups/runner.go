@@ -50,6 +50,8 @@ type Config struct {
 	Archives Archives
 	// Bucket returns the bucket that gets every backup.
 	Bucket func(s *state.BackupStore) (Bucket, error)
+	// Epoch is that of the servers. The folder of another epoch in the bucket is only read.
+	Epoch string
 	// Spread copies an object to the servers, and returns when a majority has it.
 	Spread func(ctx context.Context, digest string) error
 	Rand   func() uint64

@@ -4,10 +4,19 @@ import (
 	"context"
 	"strings"
 
+	"filippo.io/age"
+
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 )
+
+// Recovery keeps the rack in its bucket.
+type Recovery interface {
+	Describe(ctx context.Context, v *state.View) *api.Recovery
+	// Check reads everything in the bucket, and has what is missing or damaged stored again.
+	Check(ctx context.Context) error
+}
 
 // GetBackupStore describes the bucket that gets every backup.
 func (s *Server) GetBackupStore(ctx context.Context, _ *pb.GetBackupStoreRequest) (*pb.Document, error) {
@@ -20,7 +29,36 @@ func (s *Server) GetBackupStore(ctx context.Context, _ *pb.GetBackupStoreRequest
 		return nil, pb.Error(api.Errorf(api.CodeNotFound,
 			"the rack has no bucket for backups; set one with: slipway rack bucket set"))
 	}
-	return document(store.Info(), nil)
+	return document(s.describeStore(ctx, v, store), nil)
+}
+
+func (s *Server) describeStore(ctx context.Context, v *state.View, store *state.BackupStore) api.BackupStore {
+	info := store.Info()
+	if s.cfg.Recovery != nil {
+		info.Recovery = s.cfg.Recovery.Describe(ctx, v)
+	}
+	return info
+}
+
+// CheckBucket reads everything in the bucket, and describes it afterwards.
+func (s *Server) CheckBucket(ctx context.Context, r *pb.GetBackupStoreRequest) (*pb.Document, error) {
+	if _, ok := s.cfg.Store.View().BackupStore(); ok && s.cfg.Recovery != nil {
+		if err := s.cfg.Recovery.Check(ctx); err != nil {
+			return nil, pb.Error(err)
+		}
+	}
+	return s.GetBackupStore(ctx, r)
+}
+
+// SetRecoveryKey sets the key to which the states in the bucket are encrypted.
+func (s *Server) SetRecoveryKey(ctx context.Context, r *pb.SetRecoveryKeyRequest) (*pb.Empty, error) {
+	to, err := age.ParseX25519Recipient(r.GetRecipient())
+	if err != nil { // it is not shown: it may be the secret part
+		return done(api.Errorf(api.CodeInvalid, "the public part of a recovery key is an X25519 recipient of age: age1…"))
+	}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "bucket",
+		state.SetRecoveryKey{Recipient: to.String(), Replace: r.GetReplace()})
+	return done(err)
 }
 
 // PutBackupStore sets the bucket, after a check that it can be written and read.
@@ -53,7 +91,7 @@ func (s *Server) PutBackupStore(ctx context.Context, r *pb.PutBackupStoreRequest
 	if set, ok := s.cfg.Store.View().BackupStore(); ok {
 		store = *set
 	}
-	info := store.Info()
+	info := s.describeStore(ctx, s.cfg.Store.View(), &store)
 	info.Notes = notes
 	return document(info, nil)
 }

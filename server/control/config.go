@@ -183,6 +183,8 @@ type Config struct {
 	Backups Backups
 	// Archives reads the archives of Postgres databases. It is nil if there are none.
 	Archives Archives
+	// Recovery knows what the bucket has. It may be nil.
+	Recovery Recovery
 	// CheckProvider checks whether a pool may get machines this way. NextOf returns what the rack will do next in a pool,
 	// and why. Both may be nil.
 	CheckProvider func(context.Context, api.PoolName, *pools.Growth) error

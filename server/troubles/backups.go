@@ -35,7 +35,7 @@ func (s *search) backups(a *api.App) {
 		case refused != nil:
 			t.State, t.Summary, t.Since = "unstored", "the last backup of "+name+" is not in the bucket", last.Ended
 			t.Evidence, t.Next = []string{refused.StoreProblem}, t.Next[:1]
-			t.Advice = "The rack tries again every ten minutes, and at once when the bucket is set again. " +
+			t.Advice = "The rack tries again at least every ten minutes, and at once when the bucket is set again. " +
 				"An admin can see the bucket with: " + command("", "rack", "bucket")
 		default:
 			continue

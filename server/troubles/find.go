@@ -28,6 +28,7 @@ var ofRack = []func(*search){
 	(*search).servers,
 	(*search).nodes,
 	(*search).disks,
+	(*search).bucket,
 	(*search).pools,
 	(*search).upgrade,
 	(*search).rackCertificates,

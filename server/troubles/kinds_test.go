@@ -213,7 +213,7 @@ func TestBadOrLateBackup(t *testing.T) {
 func TestBackupIsNotInTheBucket(t *testing.T) {
 	r, backup := database(t)
 	store := state.BackupStore{Endpoint: "https://s3.example.com", Bucket: "b", AccessKey: "k", Sealed: []byte("s")}
-	r.apply(state.PutBackupStore{Store: store})
+	r.apply(state.PutBackupStore{Store: store}, state.SetRecoveryKey{Recipient: "age1"})
 	b := backup(api.BackupProved, "")
 	r.apply(state.StoreBackup{Name: state.BackupName(&b), Problem: "access denied"})
 	r.says(r.want("backup/shop/db unstored")[0], "access denied")
@@ -350,5 +350,19 @@ func TestProviderFails(t *testing.T) {
 	r.apply(state.NoteProblem{Pool: "default", Problem: "quota exceeded"})
 	r.says(r.want("pool/default failed")[0], "quota exceeded")
 	r.apply(state.NoteProblem{Pool: "default"})
+	r.want()
+}
+
+func TestBucketIsBehindOrHasLostFiles(t *testing.T) {
+	r := running(t)
+	r.apply(state.PutBackupStore{Store: state.BackupStore{Endpoint: "https://s3.test", Bucket: "b", AccessKey: "a", Sealed: []byte("s")}})
+	r.says(r.want("bucket/key missing")[0], "slipway rack bucket key")
+	note := func(status api.BucketStatus) { r.apply(state.NoteBucket{Life: "l", Status: status}) }
+	r.apply(state.SetRecoveryKey{Recipient: "age1"}, state.BeginLife{ID: "l"})
+	note(api.BucketStatus{At: r.Now(), Behind: r.Now().Add(-time.Minute)})
+	r.stays(2 * time.Hour) // the leader says so if it lasts
+	note(api.BucketStatus{At: r.Now(), Behind: r.Now().Add(-day), Lost: api.SampleOf([]string{"wal/1"})})
+	r.says(r.want("bucket/contents lost", "bucket/uploads behind")[0], "wal/1")
+	r.apply(state.RemoveBackupStore{})
 	r.want()
 }

@@ -2,6 +2,8 @@ package commands
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -11,17 +13,18 @@ import (
 
 func (s CLI) bucketCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "bucket", Short: "Copy database backups to an S3 bucket", Run: s.showBucket,
-		Long: "Show the S3-compatible bucket that gets a copy of every database backup. `slipway resources backups`\n" +
-			"shows which backups are in it.",
+		Use: "bucket", Short: "Keep the rack and its data in an S3 bucket", Run: s.showBucket,
+		Long: "Show the S3-compatible bucket from which the whole rack can come back: how old the state in it is, and\n" +
+			"what would be lost of each database and volume if all machines were lost now.",
 		Example: "  slipway rack bucket\n  slipway rack bucket set backups --endpoint https://s3.example.com --access-key ann < secret",
 	})
 	at := api.BackupStore{}
 	set := s.NewCommand(shell.Command{
-		Use: "set BUCKET", Short: "Copy database backups to a bucket", Args: shell.Between(1, 1),
-		Long: "Copy all database backups to a bucket, old and new ones. They are encrypted. The secret key is read\n" +
-			"from standard input; on a terminal, you are asked for it. The key needs permission to read, write\n" +
-			"and delete, which is tested at once.",
+		Use: "set BUCKET", Short: "Keep the rack and its data in a bucket", Args: shell.Between(1, 1),
+		Long: "Copy the state of the rack, its images and all backups to a bucket, encrypted. The secret key is read\n" +
+			"from standard input; on a terminal, you are asked for it. The key needs permission to read, write,\n" +
+			"list and delete, which is tested at once.\n\n" +
+			"The first time, this prints the recovery key. It is shown only once, and `slipwayd restore` needs it.",
 		Example: "  slipway rack bucket set backups --endpoint https://s3.eu-west-1.amazonaws.com --region eu-west-1 --access-key AK < secret",
 		Run: func(ctx context.Context, args []string) error {
 			if at.Bucket = args[0]; at.Endpoint == "" || at.AccessKey == "" {
@@ -45,17 +48,16 @@ func (s CLI) bucketCommand() *cobra.Command {
 			for _, note := range at.Notes {
 				s.Say("NOTE: %s", shell.OneLine(note))
 			}
-			return s.Print(at, shell.Nothing)
+			return s.finishBucket(ctx, at)
 		},
 	})
 	set.Flags().StringVar(&at.Endpoint, "endpoint", "", "URL of the service")
 	set.Flags().StringVar(&at.Region, "region", "", "region of the bucket, if the service has regions")
 	set.Flags().StringVar(&at.AccessKey, "access-key", "", "ID of the access key")
-	c.AddCommand(set, s.NewCommand(shell.Command{
-		Use: "remove", Short: "Stop copying backups to the bucket", Args: shell.Between(0, 0),
+	c.AddCommand(set, s.recoveryKeyCommand(), s.checkBucketCommand(), s.NewCommand(shell.Command{
+		Use: "remove", Short: "Stop copying to the bucket", Args: shell.Between(0, 0),
 		Example: "  slipway rack bucket remove",
-		Long: "Stop copying backups to the bucket. Those in the bucket stay there, but the rack no longer uses\n" +
-			"them.",
+		Long:    "Stop copying to the bucket. What is in the bucket stays there, but the rack no longer uses it.",
 		Run: func(ctx context.Context, _ []string) error {
 			rack, err := s.Connect(ctx)
 			if err != nil {
@@ -81,8 +83,119 @@ func (s CLI) showBucket(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return s.Print(at, func() error {
-		return s.PrintFields("Bucket", at.Bucket, "Endpoint", at.Endpoint, "Region", at.Region, "Access key", at.AccessKey,
-			"Changed", s.Ago(at.Changed))
+	return s.Print(at, func() error { return s.printBucket(at) })
+}
+
+func (s CLI) printBucket(at api.BackupStore) error {
+	fields := []string{"Bucket", at.Bucket, "Endpoint", at.Endpoint, "Region", at.Region, "Access key", at.AccessKey,
+		"Changed", s.Ago(at.Changed)}
+	r := at.Recovery
+	if r == nil {
+		return s.PrintFields(fields...)
+	}
+	if err := s.PrintFields(append(fields, s.recoveryFields(r)...)...); err != nil {
+		return err
+	}
+	var rows [][]string
+	for _, d := range r.Data {
+		row := []string{string(d.App), d.Name, "nothing", "everything"}
+		if d.From != "" {
+			row[2], row[3] = d.From, fmt.Sprintf("what was written after %s (%s)",
+				d.Through.UTC().Format("2006-01-02 15:04:05 UTC"), s.Ago(d.Through))
+		}
+		rows = append(rows, row)
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	if err := s.Println(""); err != nil {
+		return err
+	}
+	return s.Table([]string{"APP", "DATA", "COMES BACK FROM", "WOULD BE LOST"}, rows)
+}
+
+// recoveryFields returns the names and values that say how well the rack could come back.
+func (s CLI) recoveryFields(r *api.Recovery) []string {
+	key, state := r.Key+", made "+s.Ago(r.KeyCreated), "from "+s.Ago(r.State)
+	switch {
+	case r.Key == "":
+		key, state = "none; make one with: slipway rack bucket key", "none, so the rack cannot come back from the bucket"
+	case r.State.IsZero():
+		state = "none yet, so the rack cannot come back from the bucket"
+	case r.StateKey != r.Key:
+		state += ", and still for recovery key " + r.StateKey
+	}
+	lacks := "nothing"
+	if !r.Behind.IsZero() {
+		lacks = "changes since " + s.Ago(r.Behind)
+	}
+	if r.Waiting > 0 {
+		lacks += fmt.Sprintf("; files that wait: %d, with %s", r.Waiting, r.WaitingSize)
+	}
+	fields := []string{"Life", r.Life, "Recovery key", key, "State", state, "Lacks", lacks}
+	add := func(name, value string) {
+		if value != "" {
+			fields = append(fields, name, shell.OneLine(value))
+		}
+	}
+	add("Problem", r.Problem)
+	if !r.Checked.IsZero() {
+		add("Checked", s.Ago(r.Checked))
+	}
+	add("Stored again", sampleText(r.Damaged))
+	add("Lost", sampleText(r.Lost))
+	add("Twins", strings.Join(r.Twins, ", "))
+	for _, c := range r.Comebacks {
+		if c.Status == api.RestoreRunning {
+			add("Coming back", fmt.Sprintf("%s of %s %s", c.Name, c.App, c.Result()))
+		}
+	}
+	return fields
+}
+
+func sampleText(all api.Sample) string {
+	text := strings.Join(all.First, ", ")
+	if more := all.Count - len(all.First); more > 0 {
+		text += fmt.Sprintf(", and %d more", more)
+	}
+	return text
+}
+
+func (s CLI) checkBucketCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "check", Short: "Read everything in the bucket, and repair it", Args: shell.Between(0, 0),
+		Long: "Read everything that the rack has in the bucket. The rack stores again what is missing or damaged, and\n" +
+			"the command fails if it has found something. By itself, the rack looks for every file each hour, and\n" +
+			"reads each one once a week.",
+		Example: "  slipway rack bucket check",
+		Run: func(ctx context.Context, _ []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			var at api.BackupStore
+			err = s.Step("Reading the bucket", func() (string, error) {
+				if at, err = rack.CheckBucket(ctx); err != nil {
+					return "", err
+				}
+				return "", damageOf(at.Recovery)
+			})
+			if err != nil {
+				return err
+			}
+			return s.Print(at, shell.Nothing)
+		},
 	})
+}
+
+// damageOf returns what a check has found.
+func damageOf(r *api.Recovery) error {
+	switch {
+	case r.Lost.Count > 0:
+		return fmt.Errorf("neither the bucket nor a server has a whole copy of: %s; see: slipway status", sampleText(r.Lost))
+	case r.Damaged.Count > 0:
+		return fmt.Errorf("missing or damaged in the bucket: %s; the rack stores them again, so check again in a while",
+			sampleText(r.Damaged))
+	}
+	return nil
 }

@@ -1,0 +1,85 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"filippo.io/age"
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+// keyedBucket is a bucket with the recovery key that was just made.
+type keyedBucket struct {
+	api.BackupStore
+	RecoveryKey string `json:"recovery_key,omitempty"`
+}
+
+// finishBucket gives a rack whose bucket was just set its recovery key, unless it has one.
+func (s CLI) finishBucket(ctx context.Context, at api.BackupStore) error {
+	if at.Recovery == nil {
+		s.Say("NOTE: the bucket gets only the backups of databases. To get the whole rack into it, finish the upgrade " +
+			"of the rack, and run: slipway rack bucket key")
+	}
+	if at.Recovery == nil || at.Recovery.Key != "" {
+		return s.Print(at, shell.Nothing)
+	}
+	return s.createRecoveryKey(ctx, at, false)
+}
+
+// createRecoveryKey makes a key, gives its public part to the rack, and prints it.
+func (s CLI) createRecoveryKey(ctx context.Context, at api.BackupStore, replace bool) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		return err
+	}
+	if err := rack.SetRecoveryKey(ctx, key.Recipient().String(), replace); err != nil {
+		return err
+	}
+	id, region := api.RecoveryKeyID(key.Recipient().String()), ""
+	if at.Region != "" {
+		region = " --region " + at.Region
+	}
+	fmt.Fprintf(s.Err, "If all machines are lost, this brings the rack back on an empty one:\n  %s\n"+
+		"It needs recovery key %s, which follows. It is shown only once, and the rack does not have it.\n"+
+		"Keep it outside the rack, with the keys of the bucket.\n",
+		shell.OneLine(fmt.Sprintf("slipwayd restore --bucket %s --endpoint %s%s --access-key %s", at.Bucket, at.Endpoint,
+			region, at.AccessKey)), id)
+	if at.Recovery != nil {
+		if old := at.Recovery.Key; old != "" {
+			fmt.Fprintf(s.Err, "Keep key %s as long as `slipway rack bucket` names it.\n", old)
+		}
+		at.Recovery.Key = id
+	}
+	return s.Print(keyedBucket{at, key.String()}, func() error { return s.Println(key.String()) })
+}
+
+func (s CLI) recoveryKeyCommand() *cobra.Command {
+	replace := false
+	c := s.NewCommand(shell.Command{
+		Use: "key", Short: "Make a recovery key", Args: shell.Between(0, 0),
+		Long: "Make the key with which the rack can come back from its bucket, and print it once. The rack keeps only\n" +
+			"the part that encrypts. With --replace, it stores its state for the new key, and then removes the\n" +
+			"states that the old key opens.",
+		Example: "  slipway rack bucket key > recovery.key\n  slipway rack bucket key --replace",
+		Run: func(ctx context.Context, _ []string) error {
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			at, err := rack.BackupStore(ctx)
+			if err != nil {
+				return err
+			}
+			return s.createRecoveryKey(ctx, at, replace)
+		},
+	})
+	c.Flags().BoolVar(&replace, "replace", false, "replace the key that the rack has, because it is lost or known to others")
+	return c
+}

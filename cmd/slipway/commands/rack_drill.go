@@ -1,0 +1,90 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) drillCommand() *cobra.Command {
+	var c *cobra.Command
+	passed := pflag.NewFlagSet("", pflag.ContinueOnError) // to slipwayd
+	passed.String("secret-key-file", "", "file with the secret key for the bucket")
+	passed.String("recovery-key-file", "", "file with the recovery key")
+	passed.String("dir", "", "directory in which the scratch rack has its own (default /var/tmp)")
+	passed.String("wait", "", "how long the apps may take to become ready once their data are back (default 5m)")
+	c = s.NewCommand(shell.Command{
+		Use: "drill", Short: "Try to bring the rack back from its bucket", Args: shell.Between(0, 0),
+		Long: "Restore the rack from its bucket into a scratch rack on this machine, start its apps, say how many\n" +
+			"minutes that took and what has not come back, and remove everything. The scratch rack reaches nothing\n" +
+			"outside, and only reads the bucket. Your rack is not touched.\n\n" +
+			"This needs Linux, root, slipwayd, and room for all apps with their data. You are asked for the secret key\n" +
+			"of the bucket and for the recovery key; without a terminal, they are the two lines of standard input.\n" +
+			"The command fails unless everything has come back.",
+		Example: "  slipway rack drill\n  slipway rack drill --secret-key-file secret --recovery-key-file recovery.key",
+		Run: func(ctx context.Context, _ []string) error {
+			args := []string{"--json=" + c.Flag("json").Value.String()}
+			passed.VisitAll(func(f *pflag.Flag) {
+				if f.Changed {
+					args = append(args, "--"+f.Name+"="+f.Value.String())
+				}
+			})
+			return s.drill(ctx, args)
+		},
+	})
+	c.Flags().AddFlagSet(passed)
+	return c
+}
+
+// drill runs "slipwayd drill" for the bucket of the rack.
+func (s CLI) drill(ctx context.Context, args []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	at, err := rack.BackupStore(ctx)
+	if err != nil {
+		return err
+	}
+	if at.Recovery == nil || at.Recovery.State.IsZero() {
+		return api.Errorf(api.CodeConflict, "the bucket has no state of the rack, so it would not come back; "+
+			"see: slipway rack bucket")
+	}
+	daemon, err := findDaemon()
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, daemon, append([]string{"drill", "--bucket=" + at.Bucket, "--endpoint=" + at.Endpoint,
+		"--region=" + at.Region, "--access-key=" + at.AccessKey, "--life=" + at.Recovery.Life}, args...)...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.In, s.Out, s.Err
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it removes the scratch rack
+	if err := cmd.Run(); ctx.Err() != nil || !errors.As(err, new(*exec.ExitError)) {
+		return errors.Join(ctx.Err(), err)
+	}
+	return &shell.ExitError{Code: shell.ExitFailure} // it has said why
+}
+
+// findDaemon returns the path of slipwayd, if this machine can run a drill.
+func findDaemon() (string, error) {
+	const where = "; run it as root on a Linux machine with the package of Slipway, such as a node with room to spare"
+	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
+		return "", api.Errorf(api.CodeDenied, "a drill starts containers on the machine where you type it"+where)
+	}
+	self, _ := os.Executable() // without it, only the PATH counts
+	for _, name := range []string{filepath.Join(filepath.Dir(self), "slipwayd"), "slipwayd"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path, nil
+		}
+	}
+	return "", api.Errorf(api.CodeNotFound, "a drill needs slipwayd, which this machine does not have"+where)
+}

@@ -1,0 +1,120 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/registry"
+	"slipway/server/vault"
+)
+
+// Apply changes the state before it is installed.
+func (f *Found) Apply(commands ...state.Command) error {
+	for _, cmd := range commands {
+		res := f.State.Apply(f.State.View().Index()+1, state.Entry{At: time.Now(), Actor: "rack", Command: cmd})
+		if res.Err != nil {
+			return fmt.Errorf("prepare the restored state: %w", res.Err)
+		}
+	}
+	return nil
+}
+
+// Begin makes the state that of a new rack, which reaches the bucket as store says. It has a life of its own in an
+// epoch, no nodes, and restores its data when it gets some.
+func (f *Found) Begin(ctx context.Context, store state.BackupStore, epoch string, seed uint64, drill bool) error {
+	const why = "the rack was lost meanwhile"
+	var commands []state.Command
+	v := f.State.View()
+	for r := range v.Restores() {
+		if r.Resource != "" {
+			commands = append(commands,
+				state.EndRestore{App: r.App, Volume: r.ID, Generation: r.Restore.Into.Number, Failure: why})
+		}
+	}
+	for b := range v.BackupsOpen() {
+		ended := *b
+		ended.Status, ended.Message, ended.Ended = api.BackupUntried, why, time.Now()
+		if b.Elsewhere == "" { // it must not push out one that is there
+			ended.Status = api.BackupFailed
+		}
+		commands = append(commands, state.PutBackup{Backup: ended})
+	}
+	if drill {
+		for _, name := range v.DrainNames() {
+			commands = append(commands, state.RemoveLogDrain{Name: name})
+		}
+	}
+	if err := f.Apply(commands...); err != nil {
+		return err
+	}
+	if err := f.dropMissingDumps(ctx); err != nil {
+		return err
+	}
+	return f.Apply(state.PutBackupStore{Store: store}, state.BeginLife{ID: newLife(seed), Epoch: epoch},
+		state.BeginComeback{Drill: drill})
+}
+
+// dropMissingDumps forgets the backups of databases that the bucket does not have.
+func (f *Found) dropMissingDumps(ctx context.Context) error {
+	for b := range f.State.View().AllBackups() {
+		there, err := f.hasDump(ctx, b)
+		if err == nil && !there {
+			err = f.Apply(state.DropBackup{App: b.App, Backup: b.ID})
+		}
+		if err != nil {
+			return err
+		}
+		if !there && b.Elsewhere != "" {
+			f.Damage = append(f.Damage,
+				fmt.Sprintf("backup %s of %s of app %s is missing in the bucket", b.ID, b.Resource, b.App))
+		}
+	}
+	return nil
+}
+
+// hasDump reports whether the bucket has a file for a backup.
+func (f *Found) hasDump(ctx context.Context, b *api.Backup) (bool, error) {
+	for _, folder := range f.State.View().DumpFolders() {
+		if found, err := f.at.client.List(ctx, folder+state.BackupName(b)); err != nil || len(found) > 0 {
+			return err == nil && b.Digest != "", err
+		}
+	}
+	return false, nil
+}
+
+// Fill stores the images of the state in a registry, and tells a vault which files the bucket has. These stay there
+// until they are needed, so that the apps are back before all the history is.
+func (f *Found) Fill(
+	ctx context.Context, images *registry.Registry, files *vault.Store, key vault.Key, say func(string),
+) error {
+	listed, err := listedImages(f.Files)
+	if err != nil {
+		return err
+	}
+	for _, i := range activeImages(f.State.View()) {
+		if !slices.ContainsFunc(listed, func(l image) bool { return l.Repository == i.Repository && l.Digest == i.Digest }) {
+			f.Damage = append(f.Damage, i.String()+" never reached the bucket; deploy the app again")
+		}
+	}
+	for n, i := range listed {
+		say(fmt.Sprintf("Reading %s (%d of %d)...", i, n+1, len(listed)))
+		err := images.Assemble(ctx, i.Repository, i.Digest, i.MediaType, func(digest string) (io.ReadCloser, error) {
+			return openPart(ctx, f.at.images(), key, digest)
+		})
+		if err == nil && i.Tag != "" {
+			err = images.Tag(ctx, i.Repository, i.Tag, i.Digest)
+		}
+		if err != nil && !spoiled(err) {
+			return fmt.Errorf("%s: %w", i, err)
+		}
+		if err != nil {
+			f.Damage = append(f.Damage, fmt.Sprintf("%s has not come back, so build or push it again: %v", i, err))
+		}
+	}
+	return files.Inherit(ctx, f.at.vault())
+}
