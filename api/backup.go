@@ -54,6 +54,8 @@ type Backup struct {
 	StoreProblem string `json:"store_problem,omitempty" since:"5"`
 	// Before is set if the backup has the data that a restore was about to replace. It names the backup to be restored.
 	Before BackupID `json:"before,omitzero" since:"12"`
+	// Set is set if it is a part of a backup of the whole app.
+	Set *BackupSet `json:"set,omitempty" since:"12"`
 	// Keep is how many backups its resource kept when it was made. If that number was lowered since, and the backup is
 	// one too many, Expires is the earliest time at which it is deleted.
 	Keep    int       `json:"keep,omitzero" since:"12"`

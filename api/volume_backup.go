@@ -31,10 +31,11 @@ type VolumeBackup struct {
 	Frozen time.Duration `json:"frozen,omitempty"`
 	// Torn means that files changed while they were read, so they are not of one moment. It is never proved.
 	Torn bool `json:"torn,omitempty"`
-	// Before, Keep and Expires are as in Backup.
-	Before  BackupID  `json:"before,omitempty"`
-	Keep    int       `json:"keep,omitempty"`
-	Expires time.Time `json:"expires,omitzero"`
+	// Set, Before, Keep and Expires are as in Backup.
+	Set     *BackupSet `json:"set,omitempty"`
+	Before  BackupID   `json:"before,omitempty"`
+	Keep    int        `json:"keep,omitempty"`
+	Expires time.Time  `json:"expires,omitzero"`
 }
 
 // Locate returns where a backup has a path of the processes: the name of a volume, and the path in it.

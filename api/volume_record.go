@@ -141,6 +141,11 @@ type Restore struct {
 	Message string     `json:"message,omitempty"`
 	Author  string     `json:"author,omitempty"`
 	Ended   time.Time  `json:"ended,omitzero"`
+	// Set is the backup of the whole app From that Backup is a part of; "" for none. Filled means that this part waits
+	// for the others.
+	Set    BackupID `json:"set,omitempty"`
+	From   AppName  `json:"from,omitempty"`
+	Filled bool     `json:"filled,omitempty"`
 	// Files is set if the backup is of the volumes of a service. No process fills the generation then.
 	Files *FileRestore `json:"files,omitempty" since:"12"`
 	// Point is set if the data come from an archive. Backup is then its base backup.

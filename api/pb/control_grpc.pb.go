@@ -48,6 +48,10 @@ const (
 	Control_DeleteVolumeBackup_FullMethodName         = "/slipway.v1.Control/DeleteVolumeBackup"
 	Control_RestoreVolume_FullMethodName              = "/slipway.v1.Control/RestoreVolume"
 	Control_ForceFailover_FullMethodName              = "/slipway.v1.Control/ForceFailover"
+	Control_ListAppBackups_FullMethodName             = "/slipway.v1.Control/ListAppBackups"
+	Control_BackUpApp_FullMethodName                  = "/slipway.v1.Control/BackUpApp"
+	Control_DeleteAppBackup_FullMethodName            = "/slipway.v1.Control/DeleteAppBackup"
+	Control_RestoreApp_FullMethodName                 = "/slipway.v1.Control/RestoreApp"
 	Control_ListDeleted_FullMethodName                = "/slipway.v1.Control/ListDeleted"
 	Control_UndeleteApp_FullMethodName                = "/slipway.v1.Control/UndeleteApp"
 	Control_ListDomains_FullMethodName                = "/slipway.v1.Control/ListDomains"
@@ -112,6 +116,7 @@ const (
 	Control_Explain_FullMethodName                    = "/slipway.v1.Control/Explain"
 	Control_WhyNot_FullMethodName                     = "/slipway.v1.Control/WhyNot"
 	Control_WhatIf_FullMethodName                     = "/slipway.v1.Control/WhatIf"
+	Control_ListRisks_FullMethodName                  = "/slipway.v1.Control/ListRisks"
 	Control_Capacity_FullMethodName                   = "/slipway.v1.Control/Capacity"
 	Control_ListNodes_FullMethodName                  = "/slipway.v1.Control/ListNodes"
 	Control_GetNode_FullMethodName                    = "/slipway.v1.Control/GetNode"
@@ -186,6 +191,10 @@ type ControlClient interface {
 	DeleteVolumeBackup(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Empty, error)
 	RestoreVolume(ctx context.Context, in *RestoreVolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	ForceFailover(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
+	ListAppBackups(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
+	BackUpApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Document, error)
+	DeleteAppBackup(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Empty, error)
+	RestoreApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Documents, error)
 	ListDeleted(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
 	UndeleteApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDomains(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -269,6 +278,7 @@ type ControlClient interface {
 	Explain(ctx context.Context, in *ServiceRequest, opts ...grpc.CallOption) (*Document, error)
 	WhyNot(ctx context.Context, in *WhyNotRequest, opts ...grpc.CallOption) (*Document, error)
 	WhatIf(ctx context.Context, in *WhatIfRequest, opts ...grpc.CallOption) (*Document, error)
+	ListRisks(ctx context.Context, in *ListRisksRequest, opts ...grpc.CallOption) (*Documents, error)
 	Capacity(ctx context.Context, in *CapacityRequest, opts ...grpc.CallOption) (*Documents, error)
 	// Nodes and pools.
 	ListNodes(ctx context.Context, in *ListNodesRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -581,6 +591,46 @@ func (c *controlClient) ForceFailover(ctx context.Context, in *VolumeRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_ForceFailover_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListAppBackups(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListAppBackups_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) BackUpApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_BackUpApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) DeleteAppBackup(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_DeleteAppBackup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RestoreApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_RestoreApp_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1272,6 +1322,16 @@ func (c *controlClient) WhatIf(ctx context.Context, in *WhatIfRequest, opts ...g
 	return out, nil
 }
 
+func (c *controlClient) ListRisks(ctx context.Context, in *ListRisksRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListRisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) Capacity(ctx context.Context, in *CapacityRequest, opts ...grpc.CallOption) (*Documents, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
@@ -1743,6 +1803,10 @@ type ControlServer interface {
 	DeleteVolumeBackup(context.Context, *VolumeRequest) (*Empty, error)
 	RestoreVolume(context.Context, *RestoreVolumeRequest) (*Document, error)
 	ForceFailover(context.Context, *VolumeRequest) (*Document, error)
+	ListAppBackups(context.Context, *AppRequest) (*Documents, error)
+	BackUpApp(context.Context, *AppBackupRequest) (*Document, error)
+	DeleteAppBackup(context.Context, *AppBackupRequest) (*Empty, error)
+	RestoreApp(context.Context, *AppBackupRequest) (*Documents, error)
 	ListDeleted(context.Context, *ListAppsRequest) (*Documents, error)
 	UndeleteApp(context.Context, *AppRequest) (*Document, error)
 	ListDomains(context.Context, *AppRequest) (*Documents, error)
@@ -1826,6 +1890,7 @@ type ControlServer interface {
 	Explain(context.Context, *ServiceRequest) (*Document, error)
 	WhyNot(context.Context, *WhyNotRequest) (*Document, error)
 	WhatIf(context.Context, *WhatIfRequest) (*Document, error)
+	ListRisks(context.Context, *ListRisksRequest) (*Documents, error)
 	Capacity(context.Context, *CapacityRequest) (*Documents, error)
 	// Nodes and pools.
 	ListNodes(context.Context, *ListNodesRequest) (*Documents, error)
@@ -1973,6 +2038,18 @@ func (UnimplementedControlServer) RestoreVolume(context.Context, *RestoreVolumeR
 }
 func (UnimplementedControlServer) ForceFailover(context.Context, *VolumeRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method ForceFailover not implemented")
+}
+func (UnimplementedControlServer) ListAppBackups(context.Context, *AppRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListAppBackups not implemented")
+}
+func (UnimplementedControlServer) BackUpApp(context.Context, *AppBackupRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method BackUpApp not implemented")
+}
+func (UnimplementedControlServer) DeleteAppBackup(context.Context, *AppBackupRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteAppBackup not implemented")
+}
+func (UnimplementedControlServer) RestoreApp(context.Context, *AppBackupRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method RestoreApp not implemented")
 }
 func (UnimplementedControlServer) ListDeleted(context.Context, *ListAppsRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeleted not implemented")
@@ -2165,6 +2242,9 @@ func (UnimplementedControlServer) WhyNot(context.Context, *WhyNotRequest) (*Docu
 }
 func (UnimplementedControlServer) WhatIf(context.Context, *WhatIfRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method WhatIf not implemented")
+}
+func (UnimplementedControlServer) ListRisks(context.Context, *ListRisksRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListRisks not implemented")
 }
 func (UnimplementedControlServer) Capacity(context.Context, *CapacityRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method Capacity not implemented")
@@ -2719,6 +2799,78 @@ func _Control_ForceFailover_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).ForceFailover(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListAppBackups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListAppBackups(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListAppBackups_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListAppBackups(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_BackUpApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppBackupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).BackUpApp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_BackUpApp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).BackUpApp(ctx, req.(*AppBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_DeleteAppBackup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppBackupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).DeleteAppBackup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_DeleteAppBackup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).DeleteAppBackup(ctx, req.(*AppBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RestoreApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppBackupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RestoreApp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RestoreApp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RestoreApp(ctx, req.(*AppBackupRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -3814,6 +3966,24 @@ func _Control_WhatIf_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_ListRisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListRisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListRisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListRisks(ctx, req.(*ListRisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_Capacity_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CapacityRequest)
 	if err := dec(in); err != nil {
@@ -4666,6 +4836,22 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Control_ForceFailover_Handler,
 		},
 		{
+			MethodName: "ListAppBackups",
+			Handler:    _Control_ListAppBackups_Handler,
+		},
+		{
+			MethodName: "BackUpApp",
+			Handler:    _Control_BackUpApp_Handler,
+		},
+		{
+			MethodName: "DeleteAppBackup",
+			Handler:    _Control_DeleteAppBackup_Handler,
+		},
+		{
+			MethodName: "RestoreApp",
+			Handler:    _Control_RestoreApp_Handler,
+		},
+		{
 			MethodName: "ListDeleted",
 			Handler:    _Control_ListDeleted_Handler,
 		},
@@ -4892,6 +5078,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "WhatIf",
 			Handler:    _Control_WhatIf_Handler,
+		},
+		{
+			MethodName: "ListRisks",
+			Handler:    _Control_ListRisks_Handler,
 		},
 		{
 			MethodName: "Capacity",

@@ -24,7 +24,7 @@ func TestACopyHasTheData(t *testing.T) {
 	}
 	cache("shop", "SET seen 42")
 	contains(t, "the copy", r.Must("apps", "clone", "shop", "--name", "shop-pr-12", "--expires", "3d", "--with-data"),
-		"Copying the data of database... OK", "Copying the data of cache... OK")
+		"Copying the data... OK, cache, database")
 	if n := rows("shop-pr-12", "INSERT INTO visits VALUES (now()); "); n != "1001" {
 		t.Errorf("the copy has %s rows", n)
 	}

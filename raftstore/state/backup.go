@@ -91,6 +91,9 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 		c.saveBackup(b)
 		c.event("backup."+string(b.Status), b.App, string(b.Resource), b.Message)
 		c.forgetOldBackups(a, &b)
+		if b.Set != nil {
+			c.forgetOldAppBackups(a.Name)
+		}
 		return nil
 	}
 	if a.Deleting {
@@ -117,6 +120,9 @@ func (c *change) dropBackup(app api.AppName, id api.BackupID) *api.Error {
 		}
 		if b.Status == api.BackupRunning {
 			return api.Errorf(api.CodeConflict, "backup %s has not ended", b.ID)
+		}
+		if b.Set != nil {
+			return partOfApp(b.ID, app, b.Set)
 		}
 		if c.backupInRestore(b) {
 			return api.Errorf(api.CodeConflict, "backup %s is being restored", b.ID)

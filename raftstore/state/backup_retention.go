@@ -62,7 +62,7 @@ func (c *change) forgetOldBackups(a *api.App, newest *api.Backup) {
 	useless, proved := 0, false
 	for _, b := range c.Backups(newest.App, newest.Resource.Service()) {
 		switch {
-		case b.Status == api.BackupRunning:
+		case b.Status == api.BackupRunning, b.Set != nil: // see forgetOldAppBackups
 		case !b.Status.Kept():
 			if useless++; useless > failuresKept && !c.backupHeld(b) {
 				c.forgetBackup(b)

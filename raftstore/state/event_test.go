@@ -29,6 +29,7 @@ var byMachines = []Command{
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},
 	GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{}, // see volume_test.go
 	PutRehearsal{},
+	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go
 	BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{}, BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{},
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see volume_files_test.go
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},

@@ -61,7 +61,7 @@ func Later() map[uint32][]Command {
 		FormatCopies:  {ExpireApp{}},
 		FormatNotes:   {NoteEnd{}, NoteSession{}, PutValues{}, SetTargets{}, NoteTargets{}},
 		FormatVolumes: {
-			PutRehearsal{},
+			PutRehearsal{}, BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{},
 			NoteArchive{}, MarkArchive{},
 			AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
 			BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{},

@@ -143,6 +143,7 @@ func (c *change) endVolumeBackup(cmd EndVolumeBackup) *api.Error {
 	case b.Status == api.BackupRunning || len(b.Paths) != len(b.Volumes):
 		return api.Errorf(api.CodeInvalid, "backup %s has no result", b.ID)
 	case open != nil && open.ID == b.ID:
+		b.Set = open.Set
 		*open = b
 	case open == nil && r.Backup(b.ID) == nil && b.Created.After(r.BackedUp):
 		r.Backups, r.BackedUp = slices.Insert(r.Backups, 0, b), b.Created
@@ -152,6 +153,9 @@ func (c *change) endVolumeBackup(cmd EndVolumeBackup) *api.Error {
 	c.event("backup."+string(b.Status), r.App, r.Name(), b.Message)
 	c.forgetOldVolumeBackups(&r)
 	c.saveVolume(r)
+	if b.Set != nil {
+		c.forgetOldAppBackups(r.App)
+	}
 	return nil
 }
 
@@ -162,6 +166,10 @@ func (c *change) forgetOldVolumeBackups(r *api.VolumeRecord) {
 	var stay []api.VolumeBackup
 	useless, proved := 0, false
 	for _, b := range r.Backups {
+		if b.Set != nil { // see forgetOldAppBackups
+			stay = append(stay, b)
+			continue
+		}
 		held := b.ID == newest.Before || c.filesInRestore(b.ID)
 		if !b.Status.Kept() {
 			if useless++; useless <= failuresKept || held {
@@ -226,6 +234,8 @@ func (c *change) dropVolumeBackup(cmd DropVolumeBackup) *api.Error {
 		return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway volumes backups -a "+string(r.App))
 	case b.Status == api.BackupRunning:
 		return api.Errorf(api.CodeConflict, "backup %s has not ended", b.ID)
+	case b.Set != nil:
+		return partOfApp(b.ID, r.App, b.Set)
 	case c.filesInRestore(b.ID):
 		return api.Errorf(api.CodeConflict, "backup %s is being restored", b.ID)
 	}

@@ -56,6 +56,12 @@ func (c *change) applyToVolumes(cmd Command) *api.Error {
 		return c.noteArchive(cmd)
 	case MarkArchive:
 		return c.markArchive(cmd)
+	case BeginAppBackup:
+		return c.beginAppBackup(cmd)
+	case DropAppBackup:
+		return c.dropAppBackup(cmd)
+	case BeginAppRestore:
+		return c.beginAppRestore(cmd)
 	case FillVolume:
 		return c.fillVolume(cmd)
 	case EndRestore:

@@ -39,16 +39,24 @@ func (FillVolume) Type() string   { return "fill_volume" }
 func (EndRestore) Type() string   { return "end_restore" }
 
 func (c *change) beginRestore(cmd BeginRestore) *api.Error {
+	return c.beginRestoreFrom(cmd, cmd.Key.App)
+}
+
+// beginRestoreFrom begins to restore a backup that the app from has.
+func (c *change) beginRestoreFrom(cmd BeginRestore, from api.AppName) *api.Error {
 	a, err := c.app(cmd.Key.App)
 	if err != nil {
 		return err
 	}
 	spec, ok := c.Spec(c.TargetRelease(&a), cmd.Key.Service)
+	if from != a.Name { // a clone that has not been deployed
+		spec, ok = c.SpecFor(cmd.Key)
+	}
 	if !ok || spec.Resource == "" || a.Deleting {
 		return api.NotFound("database", string(cmd.Key.Service.Resource()), nil)
 	}
 	usable := func(b *api.Backup) bool { return b.ID == cmd.Backup && b.Status.Kept() }
-	if cmd.Point == nil && !slices.ContainsFunc(c.Backups(a.Name, ""), usable) {
+	if cmd.Point == nil && !slices.ContainsFunc(c.Backups(from, ""), usable) {
 		return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway resources backups -a "+string(a.Name))
 	}
 	r := api.VolumeRecord{ // for a database that has never started
@@ -122,18 +130,32 @@ func (c *change) endRestore(cmd EndRestore) *api.Error {
 		c.failRestore(&r, "the database that loaded the backup has not shut down")
 	case !ok || !n.Eligible():
 		c.failRestore(&r, fmt.Sprintf("node %s, where the backup was loaded, takes no processes now", into.NodeName))
+	case r.Restore.Set != "":
+		c.useTogether(&r)
 	default:
-		r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
-		c.event("restore.done", r.App, r.Name(),
-			fmt.Sprintf("%s is in use, as generation %d on node %s", into.Source(), into.Number, into.NodeName))
-		c.endHistory(&r)
-		c.use(&r, into, into.Source()+" was restored")
+		c.useRestored(&r)
 	}
 	return nil
 }
 
+// useRestored ends a restore, and puts the generation that it has filled into use.
+func (c *change) useRestored(r *api.VolumeRecord) {
+	into := r.Restore.Into
+	r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
+	c.event("restore.done", r.App, r.Name(),
+		fmt.Sprintf("%s is in use, as generation %d on node %s", into.Source(), into.Number, into.NodeName))
+	c.endHistory(r)
+	c.use(r, into, into.Source()+" was restored")
+}
+
 // failRestore ends a restore, and leaves the data in use as they are. What it has loaded is deleted soon.
 func (c *change) failRestore(r *api.VolumeRecord, why string) {
+	c.failOneRestore(r, why)
+	c.failTogether(r)
+}
+
+// failOneRestore is failRestore without the other parts of the restore of an app.
+func (c *change) failOneRestore(r *api.VolumeRecord, why string) {
 	r.Restore.Status, r.Restore.Message, r.Restore.Ended = api.RestoreFailed, why, c.at
 	if p, ok := c.Process(r.Restore.Process); ok && p.Live() {
 		c.retire(p, "the restore has failed")

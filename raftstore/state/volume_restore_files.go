@@ -249,11 +249,10 @@ func (c *change) endFileRestore(cmd EndFileRestore) *api.Error {
 		c.saveVolume(r)
 	case !ok || !n.Eligible():
 		c.failRestore(&r, fmt.Sprintf("node %s, where the backup was unpacked, takes no processes now", into.NodeName))
+	case r.Restore.Set != "":
+		c.useTogether(&r)
 	default:
-		r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
-		c.event("restore.done", r.App, r.Name(),
-			fmt.Sprintf("backup %s is in use, as generation %d on node %s", into.Backup, into.Number, into.NodeName))
-		c.use(&r, into, fmt.Sprintf("backup %s was restored", into.Backup))
+		c.useRestored(&r)
 	}
 	return nil
 }

@@ -78,6 +78,10 @@ func rules() map[string]rule {
 		control + "CancelDeployment":   deploy,
 		control + "ContinueDeployment": deploy,
 		control + "ListVolumes":        read,
+		control + "ListAppBackups":     read,
+		control + "BackUpApp":          deploy,
+		control + "DeleteAppBackup":    admin,
+		control + "RestoreApp":         deploy, // and access to the clone, see there
 		control + "ListDeleted":        {right: RightRead, allApps: true},
 		control + "UndeleteApp":        {right: RightDeploy, deletedApp: true},
 		control + "ListDomains":        {right: RightRead, allApps: true},
@@ -108,11 +112,12 @@ func rules() map[string]rule {
 		control + "GetDeployment":   read,
 		control + "WatchDeployment": read,
 
-		control + "GetWhy":   read,
-		control + "Explain":  read,
-		control + "WhyNot":   read,
-		control + "WhatIf":   {right: RightRead, allApps: true, extraRight: whatIfRight},
-		control + "Capacity": read,
+		control + "GetWhy":    read,
+		control + "Explain":   read,
+		control + "WhyNot":    read,
+		control + "WhatIf":    {right: RightRead, allApps: true, extraRight: whatIfRight},
+		control + "Capacity":  read,
+		control + "ListRisks": {right: RightRead, allApps: true},
 
 		agents + "Register":         node,
 		agents + "Attach":           node,

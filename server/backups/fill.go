@@ -99,7 +99,7 @@ func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 
 // backupOf returns the backup that is being restored; nil if it is gone.
 func backupOf(v *state.View, record *api.VolumeRecord) *api.Backup {
-	for _, b := range v.Backups(record.App, "") {
+	for _, b := range v.Backups(cmp.Or(record.Restore.From, record.App), "") {
 		if b.ID == record.Restore.Backup {
 			return b
 		}

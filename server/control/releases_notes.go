@@ -19,7 +19,8 @@ func (s *Server) releaseNotes(r *api.Release) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(read.Notes, renameNotes(s.cfg.Store.View(), r), s.unkeptVolumes(r)), nil
+	v := s.cfg.Store.View()
+	return slices.Concat(read.Notes, renameNotes(v, r), s.unkeptVolumes(r), s.riskNotes(v, r)), nil
 }
 
 // checkLinks refuses a release with a service that uses a resource but gets no address for it, because the service

@@ -29,7 +29,7 @@ func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]
 				return ""
 			}
 			for service, host := range p.Run.Rehearsal.Hosts {
-				if service+"-read" == k.Service && p.Run.Rehearsal.Hosts[k.Service] == "" { // a copy has no standbys
+				if service.Reads() == k.Service && p.Run.Rehearsal.Hosts[k.Service] == "" { // a copy has no standbys
 					return host
 				}
 			}

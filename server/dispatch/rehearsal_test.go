@@ -16,7 +16,7 @@ func TestARehearsalIsGivenNothingReal(t *testing.T) {
 	a := api.Assignment{
 		Spec: spec, Command: []string{"migrate", "--host=resource-db.shop"},
 		Env: map[string]string{api.RehearsalPassword: "fake", "URL": "postgres://app:s3cret@resource-db:5432/app",
-			"UNLINKED": "0ther", "FOREIGN": "resource-db.blog my-resource-db resource-dbx"},
+			"READ_URL": "postgres://resource-db-read/app", "UNLINKED": "0ther", "FOREIGN": "resource-db.blog my-resource-db resource-dbx"},
 		Configs: map[string]string{"yml": "host: RESOURCE-DB.shop.rack.local\npassword: s3cret"},
 		Secrets: map[string]string{"PASS": "s3cret"}, Moments: map[api.Moment][]string{api.MomentInit: {"s3cret"}},
 	}
@@ -27,7 +27,7 @@ func TestARehearsalIsGivenNothingReal(t *testing.T) {
 	}
 	all, _ := json.Marshal(a)
 	for _, want := range []string{`"postgres://app:fake@10.1.1.1:5432/app"`, `--host=10.1.1.1"`, `host: 10.1.1.1\n`,
-		`"resource-db.blog my-resource-db resource-dbx"`} {
+		`"postgres://10.1.1.1/app"`, `"resource-db.blog my-resource-db resource-dbx"`} {
 		if !strings.Contains(string(all), want) {
 			t.Errorf("no %s in %s", want, all)
 		}

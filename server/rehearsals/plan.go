@@ -123,8 +123,8 @@ var databaseURL = regexp.MustCompile(`(?i)\b(?:postgres(?:ql)?|postgis|pgsql|mys
 // copyHost stands for the address of a copy while texts are searched for other databases.
 const copyHost = "localhost"
 
-// uses returns the resources in the rack that a process of a service can reach with what it is given. foreign says why
-// it can also reach data that cannot be copied; "" if it cannot.
+// uses returns the resources in the rack that a process of a service can reach with what it is given. foreign says
+// why it can also reach data that cannot be copied; "" if it cannot.
 func (r *opened) uses(v *state.View, spec *api.ServiceSpec, command []string) (own []api.ServiceName, foreign string) {
 	for _, link := range spec.Resources {
 		name, _ := links.Read(link)
@@ -142,7 +142,8 @@ func (r *opened) uses(v *state.View, spec *api.ServiceSpec, command []string) (o
 	for _, where := range slices.Sorted(maps.Keys(texts)) {
 		text := api.ReplaceResourceHosts(texts[where], r.App, func(k api.ServiceKey) string {
 			for i := range r.Services {
-				if s := &r.Services[i]; s.Resource != "" && k.App == r.App && (s.Name == k.Service || s.Name+"-read" == k.Service) {
+				s := &r.Services[i]
+				if s.Resource != "" && k.App == r.App && (s.Name == k.Service || s.Name.Reads() == k.Service) {
 					own = append(own, s.Name)
 					return copyHost
 				}

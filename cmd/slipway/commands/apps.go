@@ -37,6 +37,7 @@ func (s CLI) appsCommand() *cobra.Command {
 			Run: s.withApp(s.appInfo),
 		}),
 		s.deleteAppCommand(), s.undeleteAppCommand(), s.appVolumesCommand(),
+		s.backupAppCommand(), s.appBackupsCommand(), s.restoreAppCommand(),
 		s.NewCommand(shell.Command{
 			Use: "cancel [NAME]", Names: shell.AppNames, Short: "Cancel the deployment in progress",
 			Example: "  slipway apps cancel hello",

@@ -3,6 +3,7 @@ package commands
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ func (s CLI) cloneCommand() *cobra.Command {
 		Use: "clone APP --name NEW", Names: shell.AppNames, Short: "Clone an app, for example to review a change",
 		Args: shell.Between(1, 1),
 		Long: "Create an app with the environment, the scale and the active release of another one, and deploy it.\n" +
-			"Its databases are new and empty; --with-data copies the data into them. Its volumes start empty. Host\n" +
+			"Its databases and volumes are new and empty; --with-data fills them before anything starts. Host\n" +
 			"names stay with the other app, and timers are suspended. With --expires, the rack deletes the clone when\n" +
 			"its time is over.",
 		Example: "  slipway apps clone shop --name shop-pr-12 --expires 3d\n" +
@@ -44,7 +45,7 @@ func (s CLI) cloneCommand() *cobra.Command {
 	})
 	c.Flags().StringVar(&name, "name", "", "name of the clone")
 	c.Flags().StringVar(&expires, "expires", "", "delete the clone after this time: 3d, 12h (default: never)")
-	c.Flags().BoolVar(&data, "with-data", false, "copy the data of the databases")
+	c.Flags().BoolVar(&data, "with-data", false, "copy the data of the databases and volumes")
 	return c
 }
 
@@ -94,7 +95,7 @@ func (s CLI) appEnd(text string) (time.Time, error) {
 	return s.Now().Add(life), nil
 }
 
-// clone creates the clone of an app: first the app itself, then its scale, and after the deployment its data.
+// clone creates the clone of an app: first the app itself, then its data, its deployment and its scale.
 func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.AppName, at time.Time, data bool) error {
 	var build api.BuildInfo
 	err := s.Step("Cloning "+string(origin)+" to "+string(app), func() (string, error) {
@@ -105,8 +106,13 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.App
 	if err != nil {
 		return err
 	}
-	err = s.promote(ctx, rack, app, string(build.Release), PromoteFlags{Wait: true})
-	if err != nil {
+	filled := false
+	if data {
+		if filled, err = s.fillClone(ctx, rack, origin, app); err != nil {
+			return err
+		}
+	}
+	if err := s.promote(ctx, rack, app, string(build.Release), PromoteFlags{Wait: true}); err != nil {
 		return err
 	}
 	services, err := rack.Services(ctx, origin)
@@ -127,13 +133,41 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, origin, app api.App
 			}
 		}
 	}
-	if data {
+	if data && !filled {
 		if err := s.copyData(ctx, rack, origin, app); err != nil {
 			return err
 		}
 	}
-	s.NoteVolumes(ctx, rack, origin, "A clone does not get the files in volumes")
+	if !filled {
+		s.NoteVolumes(ctx, rack, origin, "A clone does not get the files in volumes")
+	}
 	return s.sayWhatStays(ctx, rack, services, app)
+}
+
+// fillClone gives a clone that has not run yet the data of its origin, through a backup that the rack deletes
+// afterwards. It returns false if the rack is too old for that. If it fails, the clone is deleted.
+func (s CLI) fillClone(ctx context.Context, rack *client.Client, origin, app api.AppName) (filled bool, err error) {
+	if _, err := rack.AppBackups(ctx, origin); client.WithoutGenerations(err) {
+		return false, nil
+	}
+	b, err := s.backUpApp(ctx, rack, origin, api.BackupSet{Clone: app})
+	switch {
+	case api.CodeOf(err) == api.CodeNotFound && b.ID == "": // it has no data
+		err = nil
+	case err == nil:
+		err = s.Step("Copying the data", func() (string, error) {
+			_, err := s.switchData(ctx, rack, &b, app)
+			return partsLine(&b), err
+		})
+	}
+	if err == nil {
+		s.noteLeftOut(ctx, rack, origin, &b, "note: the clone does not get the data of")
+		return true, nil
+	}
+	if ctx.Err() != nil || rack.DeleteApp(ctx, app) != nil {
+		return false, fmt.Errorf("%w; the clone was not deployed; remove it with: slipway apps delete %s", err, app)
+	}
+	return false, fmt.Errorf("%w; the clone was removed", err)
 }
 
 // scaleOf returns the change that leads to an override.
@@ -172,7 +206,7 @@ func (s CLI) sayWhatStays(ctx context.Context, rack *client.Client, before []api
 	return err
 }
 
-// copyData replaces the data of the databases of a clone with those of its origin.
+// copyData replaces the data of the databases of a clone with those of its origin, in a rack without backups of apps.
 func (s CLI) copyData(ctx context.Context, rack *client.Client, origin, app api.AppName) error {
 	all, err := rack.Resources(ctx, app)
 	if err != nil {

@@ -24,7 +24,8 @@ func (s CLI) All() []*cobra.Command {
 		s.gitCommand(), s.imagesCommand(), s.importCommand(), s.initCommand(), s.loginCommand(), s.logsCommand(),
 		s.metricsCommand(), s.nodesCommand(), s.poolsCommand(), s.promoteCommand(), s.proxyCommand(), s.psCommand(),
 		s.rackCommand(), s.recommendCommand(), s.registriesCommand(), s.releasesCommand(), s.resourcesCommand(),
-		s.restartCommand(), s.runCommand(), s.scaleCommand(), s.servicesCommand(), s.statusCommand(), s.switchCommand(),
+		s.restartCommand(), s.risksCommand(), s.runCommand(), s.scaleCommand(), s.servicesCommand(), s.statusCommand(),
+		s.switchCommand(),
 		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
 		s.volumesCommand(), s.whatIfCommand(), s.whyCommand(), s.whyNotCommand(),
 	}

@@ -1,0 +1,179 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) backupAppCommand() *cobra.Command {
+	name := ""
+	c := s.NewCommand(shell.Command{
+		Use: "backup [NAME]", Names: shell.AppNames, Short: "Back up the databases and volumes of an app together",
+		Long: "Back up all databases and volumes of an app now, as one backup. The rack proves each part by a restore.\n" +
+			"It keeps the newest seven. If you interrupt the command, the rack continues.",
+		Example: "  slipway apps backup shop --name before-import", Args: shell.Between(0, 1),
+		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
+			b, err := s.backUpApp(ctx, rack, app, api.BackupSet{Name: name})
+			if err != nil {
+				return err
+			}
+			s.noteLeftOut(ctx, rack, app, &b, "The backup does not have")
+			return s.Print(b, shell.Nothing)
+		}),
+	})
+	c.Flags().StringVar(&name, "name", "", "a name for the backup")
+	return c
+}
+
+// backUpApp makes a backup of an app, and waits until all its parts have ended.
+func (s CLI) backUpApp(
+	ctx context.Context, rack *client.Client, app api.AppName, set api.BackupSet,
+) (b api.AppBackup, err error) {
+	err = s.Step("Backing up "+string(app), func() (string, error) {
+		if b, err = rack.BackUpApp(ctx, app, set); err != nil {
+			return "", err
+		}
+		if err := s.awaitAppBackup(ctx, rack, &b); err != nil {
+			return "", err
+		}
+		if !b.Status.Kept() {
+			return "", api.Errorf(api.CodeInternal, "backup %s of %s is not whole: %s", b.ID, app, partsLine(&b))
+		}
+		return fmt.Sprintf("%s %s: %s", b.ID, b.Status, partsLine(&b)), nil
+	})
+	return b, err
+}
+
+func (s CLI) awaitAppBackup(ctx context.Context, rack *client.Client, b *api.AppBackup) error {
+	tick := time.NewTicker(backupEvery)
+	defer tick.Stop()
+	return s.Retry(ctx, true, func(heard func()) error {
+		for b.Status == api.BackupRunning {
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-tick.C:
+			}
+			now, err := findAppBackup(ctx, rack, b.App, string(b.ID))
+			if err != nil {
+				return err
+			}
+			heard()
+			*b = now
+		}
+		return nil
+	})
+}
+
+// findAppBackup returns a backup by its ID or name. "" is the newest that can be restored, of those that
+// users have asked for.
+func findAppBackup(ctx context.Context, rack *client.Client, app api.AppName, called string) (api.AppBackup, error) {
+	all, err := rack.AppBackups(ctx, app)
+	if err != nil {
+		return api.AppBackup{}, err
+	}
+	for _, b := range all {
+		if called == "" && b.Status.Kept() && b.Before == "" && b.Clone == "" ||
+			called != "" && (string(b.ID) == called || b.Name == called) {
+			return b, nil
+		}
+	}
+	if called == "" {
+		return api.AppBackup{}, api.Errorf(api.CodeNotFound,
+			"app %s has no backup of its own; to restore one part, see: slipway resources restore, slipway volumes restore", app)
+	}
+	return api.AppBackup{}, api.NotFoundSee("backup", called, nil, "slipway apps backups "+string(app))
+}
+
+// partsLine names the parts of a backup, and says what is wrong with any.
+func partsLine(b *api.AppBackup) string {
+	var parts []string
+	for _, p := range b.Members {
+		text := p.Called()
+		if p.Status != api.BackupProved {
+			text += " (" + strings.TrimSuffix(fmt.Sprintf("%s: %s", p.Status, shell.OneLine(p.Message)), ": ") + ")"
+		}
+		parts = append(parts, text)
+	}
+	if lacks := b.Parts - len(b.Members); lacks > 0 {
+		parts = append(parts, shell.Count(lacks, "deleted part"))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// noteLeftOut names the data of an app that are in no part of a backup.
+func (s CLI) noteLeftOut(ctx context.Context, rack *client.Client, app api.AppName, b *api.AppBackup, what string) {
+	has := func(service api.ServiceName) bool {
+		return slices.ContainsFunc(b.Members, func(p api.BackupPart) bool { return p.Service == service })
+	}
+	var names []string
+	resources, _ := rack.Resources(ctx, app) // the command has done its work
+	for _, r := range resources {
+		if !has(r.Name.Service()) && r.Type != "memcached" && r.Type != "syslog" {
+			names = append(names, fmt.Sprintf("%s (%s)", r.Name, r.Type))
+		}
+	}
+	records, _ := rack.VolumeRecords(ctx, app)
+	for _, r := range records {
+		if r.Resource == "" && len(r.Current.Used) > 0 && !has(r.Service) {
+			names = append(names, "volumes of "+string(r.Service))
+		}
+	}
+	if len(names) > 0 {
+		s.Say("%s: %s", what, shell.OneLine(strings.Join(slices.Compact(names), ", ")))
+	}
+}
+
+func (s CLI) appBackupsCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "backups [NAME]", Names: shell.AppNames, Short: "List the backups of a whole app", Args: shell.Between(0, 1),
+		Long:    "List the backups that `slipway apps backup` and `slipway apps restore` have made, newest first.",
+		Example: "  slipway apps backups shop", Run: s.withApp(s.listAppBackups),
+	})
+	c.AddCommand(s.NewCommand(shell.Command{
+		Use: "delete BACKUP", Short: "Delete a backup of a whole app", Args: shell.Between(1, 1),
+		Long:    "Delete a backup of a whole app with all its parts, also in the bucket. Give its ID or its name.",
+		Example: "  slipway apps backups delete before-import -a shop",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			return s.Step("Deleting backup "+shell.OneLine(args[0]), func() (string, error) {
+				return "", rack.DeleteAppBackup(ctx, app, args[0])
+			})
+		},
+	}))
+	return c
+}
+
+func (s CLI) listAppBackups(ctx context.Context, rack *client.Client, app api.AppName) error {
+	all, err := rack.AppBackups(ctx, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(all, func() error {
+		var rows [][]string
+		for _, b := range all {
+			name := b.Name
+			switch {
+			case b.Before != "":
+				name = "(before the restore of " + string(b.Before) + ")"
+			case b.Clone != "":
+				name = "(for the clone " + string(b.Clone) + ")"
+			}
+			rows = append(rows,
+				[]string{string(b.ID), name, string(b.Status), s.Ago(b.Created), string(b.Release), partsLine(&b)})
+		}
+		return s.Table([]string{"ID", "NAME", "STATUS", "CREATED", "RELEASE", "PARTS"}, rows)
+	})
+}

@@ -1,0 +1,42 @@
+package control
+
+import (
+	"context"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/scheduler"
+	"slipway/server/risks"
+)
+
+// ListRisks says what would happen if each zone, node or server vanished now, for the apps that the caller may see.
+func (s *Server) ListRisks(ctx context.Context, _ *pb.ListRisksRequest) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	rack := risks.Rack{View: v, In: scheduler.Input{Now: s.cfg.Now(), IDs: api.NewIDs(v.Index())}}
+	if rack.Servers, err = s.servers(); err != nil {
+		return nil, pb.Error(err)
+	}
+	rack.Data = risks.DataOf(v, nil)
+	return documents(risks.Of(&rack, func(app api.AppName) bool { return s.cfg.Callers.Visible(ctx, app) }), nil)
+}
+
+// riskNotes says what a release makes worse than the active one, or than the one that it has just replaced.
+func (s *Server) riskNotes(v *state.View, r *api.Release) []string {
+	a, ok := v.App(r.App)
+	if !ok {
+		return nil
+	}
+	id := a.Release
+	if d, ok := v.Deployment(a.Deployment); ok && d.Release == r.ID {
+		id = d.Previous
+	}
+	before, ok := v.Release(id)
+	if !ok || before.Number >= r.Number {
+		return nil
+	}
+	return risks.Worse(v, before, r, scheduler.Input{Now: s.cfg.Now(), IDs: api.NewIDs(v.Index())})
+}
