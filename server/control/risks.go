@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -20,7 +21,16 @@ func (s *Server) ListRisks(ctx context.Context, _ *pb.ListRisksRequest) (*pb.Doc
 	if rack.Servers, err = s.servers(); err != nil {
 		return nil, pb.Error(err)
 	}
-	rack.Data = risks.DataOf(v, nil)
+	inBucket := map[api.VolumeID]time.Time{}
+	if store, ok := v.BackupStore(); ok {
+		if has := s.describeStore(ctx, v, store).Recovery; has != nil {
+			rack.InBucket = !has.State.IsZero()
+			for _, one := range has.Data {
+				inBucket[one.Volume] = one.Through
+			}
+		}
+	}
+	rack.Data = risks.DataOf(v, inBucket)
 	return documents(risks.Of(&rack, func(app api.AppName) bool { return s.cfg.Callers.Visible(ctx, app) }), nil)
 }
 
