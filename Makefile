@@ -80,7 +80,7 @@ bin/tools/promtool:
 
 ## node: what a node needs
 node:
-	@scripts/install.sh containerd runc nft ip busybox tini-static curl jq
+	@scripts/install.sh containerd runc nft ip busybox tini-static curl jq sqlite3
 
 ## browser: what looks at the web console in tests: Chromium, and axe-core from npm, kept in .axe
 browser: .axe/axe.min.js
@@ -199,6 +199,8 @@ recoveries: node
 data: node
 	$(GO) test -count=1 -timeout 30m -v ./server/wal -args -archives
 	$(GO) test -count=1 -timeout 30m -v -run TestAMigrationIsUndone ./e2e/rack -args -archives
+	$(GO) test -count=1 -timeout 60m -v -run TestVolumesLeaveTheirNode ./e2e/cluster -args -volumes
+	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals' ./e2e/rack -args -rehearsals
 	$(GO) test -count=1 -timeout 60m -v -run 'TestDrill$$' ./e2e/rack -args -drills
 	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals|TestAnAppIsRestoredWhole' ./e2e/rack -args -rehearsals -app-backups
 	$(GO) test -count=1 -timeout 60m -v -run TestRisksComeTrue ./e2e/cluster -args -recoveries
@@ -233,7 +235,7 @@ arm64: node
 
 ## bench: figures beside a peer or a floor of the same run, also written to bench.json
 bench: build
-	@scripts/install.sh containerd runc nft ip busybox tini-static haproxy wrk jq chromium
+	@scripts/install.sh containerd runc nft ip busybox tini-static haproxy wrk jq chromium rsync
 	@GO="$(GO)" scripts/bench.sh $(CURDIR)/bench.json
 
 ## generate: the wire, from the .proto files

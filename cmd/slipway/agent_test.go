@@ -79,6 +79,7 @@ func (a *fakeAgent) run(ctx context.Context) {
 			}
 		}
 		a.restore(ctx, v)
+		a.copyFiles(ctx, v)
 		var err error
 		if v, err = a.store.Next(ctx, v.Index()); err != nil {
 			return
@@ -91,6 +92,7 @@ func (a *fakeAgent) restore(ctx context.Context, v *state.View) {
 	for r := range v.Restores() {
 		app, _ := v.App(r.App)
 		switch p, begun := v.Process(r.Restore.Process); {
+		case r.RestoringFiles():
 		case !begun:
 			a.propose(ctx, state.FillVolume{Volume: r.ID, Generation: r.Restore.Into.Number, Process: api.Process{
 				ID: api.NewIDs(v.Index()).Process(), App: r.App, Service: r.Service, Kind: api.KindRun, Release: app.Release,

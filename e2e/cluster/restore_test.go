@@ -242,7 +242,7 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 	r.written(0)
 	r.query("CREATE TABLE notes AS SELECT 'good' AS note")
 	oldest := r.backUp()
-	r.mentions(r.Must("resources", "backup", "database", "-a", ledgerApp), "No backup has the volumes of services: uploads of files")
+	r.mentions(r.Must("resources", "backup", "database", "-a", ledgerApp), "The volumes of services have their own backups: uploads of files")
 
 	restore := func(args ...string) string {
 		return r.Must(append([]string{"resources", "restore", "database", "--yes", "-a", ledgerApp}, args...)...)

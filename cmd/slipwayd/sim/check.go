@@ -2,6 +2,8 @@ package sim
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -19,7 +21,11 @@ func (w *World) check() {
 // checkMoves: the observed and the desired state of a process never go back.
 func (w *World) checkMoves(before *state.View, ch state.Changes) {
 	now := w.State.View()
+	var moving []api.ServiceKey
 	for k := range ch.Services {
+		if slices.ContainsFunc(now.RecordedVolumes(k), func(r *api.VolumeRecord) bool { return r.Move != nil }) {
+			moving = append(moving, k)
+		}
 		w.checkAlone(now, k)
 		for was := range before.ProcessesOf(k) {
 			is, still := now.Process(was.ID)
@@ -28,6 +34,11 @@ func (w *World) checkMoves(before *state.View, ch state.Changes) {
 					was.ID, was.Observed.State, was.Desired, is.Observed.State, is.Desired)
 			}
 		}
+	}
+	slices.SortFunc(moving, func(a, b api.ServiceKey) int { return strings.Compare(a.String(), b.String()) })
+	for _, k := range moving {
+		w.checkCopied(now, k)
+		w.followMoves(now, k)
 	}
 }
 
@@ -75,6 +86,9 @@ func (w *World) checkData(on *node, p *proc) {
 	}
 	if at := w.volumes[p.data()]; at != "" && at != on.id {
 		w.fail("%s starts on %s, its volume is on %s", p.data(), on.id, at)
+	}
+	if m := w.moves[p.data()]; m != nil && m.copied {
+		w.fail("%s starts on %s after the last pass of its move has begun", p.data(), on.id)
 	}
 	w.volumes[p.data()] = on.id
 }

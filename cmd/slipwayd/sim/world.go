@@ -46,6 +46,7 @@ type World struct {
 	tableOf  uint64                 // its version
 	runs     map[timerRun]bool
 	volumes  map[string]api.NodeID // the node of each volume, see proc.data
+	moves    map[string]*move      // in progress, keyed as volumes
 	demand   map[api.ServiceKey][]demand
 }
 
@@ -74,7 +75,7 @@ func NewCluster(seed uint64, servers, nodes int) *World {
 		net: network{cut: map[[2]string]bool{}, Delay: 2 * time.Millisecond}, byID: map[api.NodeID]*node{},
 		Injected: map[string]int{}, leaders: map[uint64]string{}, acked: map[api.RequestID]time.Time{},
 		apps: map[api.ReleaseID]Behaviour{}, minimum: map[api.ServiceKey]int{}, runs: map[timerRun]bool{},
-		volumes: map[string]api.NodeID{}, demand: map[api.ServiceKey][]demand{},
+		volumes: map[string]api.NodeID{}, moves: map[string]*move{}, demand: map[api.ServiceKey][]demand{},
 	}
 	for i := range servers {
 		w.servers = append(w.servers, &Server{w: w, name: fmt.Sprintf("s%d", i+1)})
