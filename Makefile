@@ -200,7 +200,6 @@ data: node
 	$(GO) test -count=1 -timeout 30m -v ./server/wal -args -archives
 	$(GO) test -count=1 -timeout 30m -v -run TestAMigrationIsUndone ./e2e/rack -args -archives
 	$(GO) test -count=1 -timeout 60m -v -run TestVolumesLeaveTheirNode ./e2e/cluster -args -volumes
-	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals' ./e2e/rack -args -rehearsals
 	$(GO) test -count=1 -timeout 60m -v -run 'TestDrill$$' ./e2e/rack -args -drills
 	$(GO) test -count=1 -timeout 60m -v -run 'TestRehearsals|TestAnAppIsRestoredWhole' ./e2e/rack -args -rehearsals -app-backups
 	$(GO) test -count=1 -timeout 60m -v -run TestRisksComeTrue ./e2e/cluster -args -recoveries

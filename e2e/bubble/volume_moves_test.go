@@ -152,6 +152,8 @@ func TestAOneOffWaitsForTheMove(t *testing.T) {
 		r.slowStop()
 		r.must(r.MoveVolume(r.ctx, "shop", r.volume().ID, "n2"))
 		r.awaitMove(api.MovePaused)
+		_, err := r.RevertVolume(r.ctx, "shop", r.volume().ID, 1)
+		says(t, err, "is moving to node n2")
 		r.must(r.Run(r.ctx, "shop", client.Run{Service: "web", Command: []string{"sleep"}, Detach: true}))
 		r.readyOn(2)
 		r.await("the one-off on n2", time.Minute, func() bool { return len(r.machines["n2"].services()) == 2 })

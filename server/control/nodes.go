@@ -103,6 +103,13 @@ func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) (*pb.Empty, 
 				n.Name, p.Key(), n.ID))
 		}
 	}
+	for _, record := range v.VolumesOn(n.ID) {
+		if record.Moving() { // its copies may have stopped already
+			return done(api.Errorf(api.CodeConflict,
+				"the data of %s have not left node %s yet, and would be lost; wait for their move: slipway volumes -a %s",
+				record.Key(), n.Name, record.App))
+		}
+	}
 	_, err = s.propose(ctx, req, "node", state.RemoveNode{Node: n.ID})
 	return done(err)
 }
