@@ -176,7 +176,8 @@ func New(cfg Config) (*Agent, error) {
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
 		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1),
 	}
-	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf})
+	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
+		Pull: a.pull})
 	a.meter = newMeter(cfg.Runtime, a.running)
 	if cfg.Metrics != nil {
 		if err := a.register(cfg.Metrics); err != nil {

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"os"
 
 	"slipway/api"
@@ -16,6 +17,12 @@ func (a *Agent) usersOf(volume string) (users []api.ProcessID) {
 		}
 	}
 	return users
+}
+
+// pull makes sure that an image is on the node.
+func (a *Agent) pull(ctx context.Context, image api.Image) error {
+	_, err := a.cfg.Runtime.Pull(ctx, image.Ref(), nil)
+	return err
 }
 
 // endFileJobs undoes what the jobs of an agent that was killed have left: it thaws the processes, and removes the files

@@ -17,24 +17,27 @@ type builder struct {
 	// open has the root, and the directories down to the last entry. These get their attributes when they are left.
 	open []level
 	// file is the regular file of the last entry, while it gets its contents; nil for none.
-	file  *os.File
-	entry *filetree.Entry
-	codec filetree.Codec
+	file    *os.File
+	entry   *filetree.Entry
+	codec   filetree.Codec
+	written *unsynced
 }
 
 // level is an open directory.
 type level struct {
 	fd    int
 	entry *filetree.Entry
+	// changed means that the stream has changed it, or a name in it.
+	changed bool
 }
 
-// build applies a stream to a directory. list gets its entries, unless it is nil.
-func build(dir string, stream io.Reader, list *filetree.Writer) error {
+// build applies a stream to a directory. list gets its entries, and written what it changes. Either may be nil.
+func build(dir string, stream io.Reader, list *filetree.Writer, written *unsynced) error {
 	root, err := openRoot(dir)
 	if err != nil {
 		return err
 	}
-	b := &builder{open: []level{{root, &filetree.Entry{Path: "."}}}}
+	b := &builder{open: []level{{fd: root, entry: &filetree.Entry{Path: "."}}}, written: written}
 	defer b.close()
 	for records := filetree.NewReader(stream); ; {
 		r, err := records.Next()
@@ -62,7 +65,7 @@ func (b *builder) close() {
 	}
 }
 
-func (b *builder) top() level { return b.open[len(b.open)-1] }
+func (b *builder) top() *level { return &b.open[len(b.open)-1] }
 
 func (b *builder) apply(r filetree.Record) error {
 	switch r.Kind {
@@ -79,13 +82,19 @@ func (b *builder) apply(r filetree.Record) error {
 		return err
 	}
 	dir, name := b.top().fd, path.Base(e.Path)
-	switch found := b.top().entry.Path == path.Dir(e.Path); {
+	found := b.top().entry.Path == path.Dir(e.Path)
+	if found && r.Kind != filetree.Update {
+		b.top().changed = true
+	}
+	switch {
 	case r.Kind == filetree.Remove && !found: // it has gone with its directory
 		return nil
 	case r.Kind == filetree.Remove:
 		return failed("remove", e.Path, os.RemoveAll(inside(dir, name)))
 	case !found || len(b.open) == 1 && !e.Is(filetree.Directory):
 		return filetree.Damaged("the list of files has %.500q without its directory", e.Path)
+	case r.Kind == filetree.Update && e.Is(filetree.Directory):
+		return failed("enter", e.Path, b.enter(dir, name, e, false))
 	case r.Kind == filetree.Update:
 		return failed("write", e.Path, b.openFile(dir, name, e, 0))
 	}
@@ -107,9 +116,13 @@ func (b *builder) leave(next string) error {
 		}
 	}
 	for len(b.open) > 1 && !filetree.Within(path.Dir(next), b.top().entry.Path) {
-		left := b.top()
-		b.open = b.open[:len(b.open)-1]
-		unix.Close(left.fd)
+		left := *b.top()
+		if b.open = b.open[:len(b.open)-1]; left.changed {
+			b.written.add(left.fd)
+		}
+		if unix.Close(left.fd); !left.changed {
+			continue
+		}
 		if err := setAttributes(b.top().fd, path.Base(left.entry.Path), left.entry); err != nil {
 			return failed("write", left.entry.Path, err)
 		}
@@ -126,11 +139,9 @@ func (b *builder) create(dir int, name string, e *filetree.Entry) (err error) {
 		return b.openFile(dir, name, e, unix.O_CREAT|unix.O_EXCL)
 	case e.Is(filetree.Directory):
 		made := unix.Mkdirat(dir, name, 0o700)
-		fd, err := openDir(dir, name)
-		if err != nil {
+		if err := b.enter(dir, name, e, true); err != nil {
 			return errors.Join(made, err)
 		}
-		b.open = append(b.open, level{fd, e})
 		return nil
 	case e.Is(filetree.Symlink):
 		err = unix.Symlinkat(e.Target, dir, name)
@@ -143,6 +154,14 @@ func (b *builder) create(dir int, name string, e *filetree.Entry) (err error) {
 	return setAttributes(dir, name, e)
 }
 
+func (b *builder) enter(dir int, name string, e *filetree.Entry, changed bool) error {
+	fd, err := openDir(dir, name)
+	if err == nil {
+		b.open = append(b.open, level{fd, e, changed})
+	}
+	return err
+}
+
 func (b *builder) openFile(dir int, name string, e *filetree.Entry, flags int) error {
 	var st unix.Stat_t
 	if flags == 0 && (unix.Fstatat(dir, name, &st, unix.AT_SYMLINK_NOFOLLOW) != nil ||
@@ -153,6 +172,7 @@ func (b *builder) openFile(dir int, name string, e *filetree.Entry, flags int) e
 	if err != nil {
 		return err
 	}
+	b.written.add(fd)
 	b.file, b.entry = os.NewFile(uintptr(fd), e.Path), e
 	return b.file.Truncate(e.Size)
 }

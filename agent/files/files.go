@@ -31,6 +31,8 @@ type Config struct {
 	Freezer runtime.Freezer
 	// Users returns the processes that have a directory as a volume, and have not ended.
 	Users func(volume string) []api.ProcessID
+	// Pull makes sure that an image is on the node.
+	Pull func(ctx context.Context, image api.Image) error
 	// FreezeMax is how long processes are frozen at most; 0 means ten seconds.
 	FreezeMax time.Duration
 }

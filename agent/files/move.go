@@ -3,10 +3,14 @@ package files
 import (
 	"context"
 	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sys/unix"
+
 	"slipway/api"
+	"slipway/internal/durable"
 	"slipway/internal/filetree"
 )
 
@@ -73,8 +77,14 @@ type sender struct {
 	buffer, packed []byte
 }
 
-func (s *sender) keeps(*filetree.Entry) bool       { return true }
-func (s *sender) other(e, _ *filetree.Entry) error { return s.out.Add(e) }
+func (s *sender) keeps(*filetree.Entry) bool { return true }
+
+func (s *sender) other(e, old *filetree.Entry) error {
+	if e == old && e.Is(filetree.Directory) { // it has not changed
+		return s.out.Write(filetree.Record{Kind: filetree.Update, Entry: e})
+	}
+	return s.out.Add(e)
+}
 
 func (s *sender) gone(old *filetree.Entry) error {
 	return s.out.Write(filetree.Record{Kind: filetree.Remove, Entry: old})
@@ -119,34 +129,80 @@ func (s *sender) contents(f *source, e, old *filetree.Entry) error {
 }
 
 // receive fills a new generation with what another node sends.
-func (j *job) receive(context.Context) error {
-	return j.fill(func() error {
-		for last := false; ; {
+func (j *job) receive(ctx context.Context) error {
+	return j.fill(ctx, func() (err error) {
+		for first, last := true, false; err == nil; first = false {
 			if err := j.conn.Say(filetree.Note{}); err != nil || last {
 				return err
 			}
-			if err := build(j.dir, j.conn, nil); err != nil {
-				return err
-			}
-			told, err := j.conn.Hear()
-			if last = told.Last; err == nil && last {
-				err = j.markUnused()
-			}
-			if err == nil {
-				err = syncAll(j.dir)
-			}
-			if err != nil {
-				return err
-			}
+			last, err = j.receivePass(first)
 		}
+		return err
 	})
+}
+
+// receivePass applies one stream, and waits until it is on the disk.
+func (j *job) receivePass(first bool) (last bool, err error) {
+	written := &unsynced{many: first}
+	defer written.close()
+	if err := build(j.dir, j.conn, nil, written); err != nil {
+		return false, err
+	}
+	told, err := j.conn.Hear()
+	if err == nil && told.Last {
+		err = j.markUnused()
+	}
+	if err != nil {
+		return false, err
+	}
+	return told.Last, written.sync(j.dir)
+}
+
+// unsyncedMax is how many files are synced one by one.
+const unsyncedMax = 128
+
+// unsynced has the files and directories that a pass has changed. If they are few, they are synced one by one: to sync
+// the whole file system would make the pause wait for all that other processes have written.
+type unsynced struct {
+	fds  []int
+	many bool
+}
+
+// add adds a file. u may be nil.
+func (u *unsynced) add(fd int) {
+	if u == nil || u.many {
+		return
+	}
+	own, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	if err == nil {
+		u.fds = append(u.fds, own)
+	}
+	u.many = err != nil || len(u.fds) > unsyncedMax
+}
+
+func (u *unsynced) sync(dir string) error {
+	if u.many {
+		return syncAll(dir)
+	}
+	for _, fd := range u.fds {
+		if err := unix.Fsync(fd); err != nil {
+			return fmt.Errorf("write %s to the disk: %w", dir, err)
+		}
+	}
+	return nil
+}
+
+func (u *unsynced) close() {
+	for _, fd := range u.fds {
+		unix.Close(fd)
+	}
 }
 
 // markUnused notes that the volume of a database may be empty, if it is. The sender has made sure of that.
 func (j *job) markUnused() error {
 	for _, name := range j.Volumes {
 		if dir := filepath.Join(j.dir, name); j.Database && isEmpty(dir) {
-			if err := os.WriteFile(dir+unusedSuffix, nil, 0o600); err != nil {
+			if err := durable.WriteFile(dir+unusedSuffix, nil); err != nil {
 				return err
 			}
 		}

@@ -45,7 +45,7 @@ func (j *job) stage(ctx context.Context, spare uint64) (dir string, err error) {
 
 // restore fills a new generation from a backup.
 func (j *job) restore(ctx context.Context) error {
-	return j.fill(func() error {
+	return j.fill(ctx, func() error {
 		if err := j.unpack(ctx, j.dir); err != nil {
 			return err
 		}
@@ -57,7 +57,12 @@ func (j *job) restore(ctx context.Context) error {
 }
 
 // fill creates the directory of the job, and removes it again if it could not be filled.
-func (j *job) fill(write func() error) error {
+func (j *job) fill(ctx context.Context, write func() error) error {
+	if j.Image.Digest != "" {
+		if err := j.cfg.Pull(ctx, j.Image); err != nil {
+			return fmt.Errorf("pull the image of the service: %v", err)
+		}
+	}
 	if err := j.expectRoom(spareForData); err != nil {
 		return err
 	}
@@ -97,7 +102,7 @@ func (j *job) unpack(ctx context.Context, dir string) error {
 	}
 	defer f.Close() // End has written everything
 	list := filetree.NewWriter(f)
-	if err := build(dir, j.conn, list); err != nil {
+	if err := build(dir, j.conn, list, nil); err != nil {
 		return err
 	}
 	if err := list.End(); err != nil {

@@ -25,7 +25,7 @@ func built(t *testing.T, records ...filetree.Record) (dir, list string, err erro
 	}
 	_ = w.End()
 	dir, list = t.TempDir(), filepath.Join(t.TempDir(), "list")
-	err = build(dir, &stream, lw)
+	err = build(dir, &stream, lw, nil)
 	_ = lw.End()
 	if err := os.WriteFile(list, entries.Bytes(), 0o600); err != nil {
 		t.Fatal(err)

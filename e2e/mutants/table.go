@@ -167,6 +167,10 @@ var Mutants = []Mutant{
 	{"use a database that is still being loaded", "raftstore/state/volume_restore.go",
 		"case !filled || p.Observed.State != api.StateExited:", "case !filled || p == nil:",
 		Finder{"./raftstore/state", "^TestARestoreSwitchesOnlyAtItsEnd$", ""}},
+	{"a move leaves the copies running", "raftstore/state/volume_move.go", "c.retire(p, r.Paused())", "_ = p",
+		scenario("TestADrainMovesTheVolumes")},
+	{"a backup freezes nothing", "agent/files/backup.go", "for id := range users {", "for id := range map[api.ProcessID]bool{} {",
+		Finder{"./server/volumes", "^TestAFreezeHasALimit$", ""}},
 	{"empty a database on the word of the servers", "agent/containers/expect.go", "if !exists(mark) {",
 		"if mark == \"\" {", Finder{"./agent/containers", "^TestOnlyAnUnfinishedFirstStartIsRemoved$", ""}},
 

@@ -42,6 +42,8 @@ type Request struct {
 	Volumes   []string `json:"volumes,omitempty"`
 	// Database means that the volumes are those of a resource, which must not be empty without a reason.
 	Database bool `json:"database,omitempty"`
+	// Image is that of the service. The agent pulls it before it fills a generation, or the pause would include that.
+	Image api.Image `json:"image,omitzero"`
 	// Size is the disk space that the files will take.
 	Size api.Bytes `json:"size,omitempty"`
 	// Packs are those that the vault has, with their sizes.

@@ -16,7 +16,7 @@ type Kind byte
 // The kinds of records. Their numbers are in backups.
 const (
 	Create Kind = 'C' // Entry replaces what has its path
-	Update Kind = 'U' // Entry is a regular file that exists, and keeps the contents that no record replaces
+	Update Kind = 'U' // Entry is a file or directory that exists, and keeps the contents that no record replaces
 	Data   Kind = 'D' // Data are the compressed contents at Offset of the last entry, and have Hash
 	Hole   Kind = 'H' // the last entry has a hole of Length at Offset
 	Remove Kind = 'R' // Entry.Path is gone, with all that was in it

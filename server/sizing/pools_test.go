@@ -99,7 +99,7 @@ func (c *cloud) pass(r *stepstest.Rack) {
 
 // decide is a leader that only places processes, replaces them, and drains nodes.
 func decide(v *state.View, ch state.Changes, in steps.Input) (out []state.Entry, wake time.Time) {
-	for _, step := range []func(*state.View, state.Changes, steps.Input) ([]state.Command, time.Time){drain.Step, rollout.Step, ingress.Step, place} {
+	for _, step := range []func(*state.View, state.Changes, steps.Input) ([]state.Command, time.Time){drain.Step, drain.Volumes, moveVolumes, rollout.Step, ingress.Step, place} {
 		cmds, at := step(v, state.Everything(), in)
 		for _, c := range cmds {
 			out = append(out, state.Entry{Actor: "rack", Command: c})

@@ -60,6 +60,7 @@ func (m *move) run(ctx context.Context, record *api.VolumeRecord) error {
 	}
 	m.size = filetree.Space(all.Files, all.Size)
 	job.Job, job.Directory, job.Size = filetree.Receive, directoryOf(record, record.Move.Into), m.size
+	job.Image = imageOf(m.Store.View(), record)
 	to, end, err := m.connect(ctx, record.Move.Into.Node, job)
 	if err != nil {
 		return err

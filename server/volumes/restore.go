@@ -82,7 +82,7 @@ func (r *runner) restore(ctx context.Context, record *api.VolumeRecord, node api
 	}
 	conn, end, err := r.connect(ctx, node, filetree.Request{
 		Job: filetree.Restore, Directory: directoryOf(record, record.Restore.Into), Volumes: d.Backup.Volumes,
-		Size: filetree.Space(d.Backup.Files, d.Backup.Size),
+		Size: filetree.Space(d.Backup.Files, d.Backup.Size), Image: imageOf(r.Store.View(), record),
 	})
 	if err != nil {
 		return err

@@ -249,6 +249,19 @@ func directoryOf(record *api.VolumeRecord, g api.Generation) string {
 	return g.Directory + "/" + string(record.Service)
 }
 
+// imageOf returns the image of the copy that runs on a record; zero if there is none. Where none runs, nobody waits
+// for a pull, and the image may be gone with the servers that had it.
+func imageOf(v *state.View, record *api.VolumeRecord) api.Image {
+	for _, p := range v.UsersOf(record) {
+		if release, ok := v.Release(v.EffectiveRelease(p)); ok && p.Ready {
+			if build, ok := v.Build(release.Build); ok {
+				return build.Images[record.Service]
+			}
+		}
+	}
+	return api.Image{}
+}
+
 // pauseMax is how long a job waits for what must end before a service is stopped.
 const pauseMax = 10 * time.Minute
 

@@ -197,6 +197,28 @@ func TestChangesOfAnyKindArrive(t *testing.T) {
 	}
 }
 
+// TestOldFilesStayThroughThePasses: the last pass leaves out what has not changed, also in the directories that it enters.
+func TestOldFilesStayThroughThePasses(t *testing.T) {
+	t.Parallel()
+	r := newRack(t)
+	r.oddities()
+	r.write("still/a", noise(1, 1<<20))
+	time.Sleep(1200 * time.Millisecond) // until their times count
+	var want []string
+	r.before = func(cmd state.Command) {
+		if _, ok := cmd.(state.PauseMove); ok {
+			r.write("still/a", append(noise(1, 1<<19), noise(2, 1<<18)...))
+			r.check(errors.Join(os.Remove(r.data()+"/a/b"), os.Chmod(r.data()+"/empty", 0o700)))
+			want = picture(t, r.data())
+		}
+	}
+	r.lead()
+	if m := r.move(); m.Status != api.MoveDone {
+		t.Fatalf("the move: %+v", m)
+	}
+	r.equals(want)
+}
+
 // TestAWriteThroughAMappingArrives: it does not change the time of its file, if the page was written before.
 func TestAWriteThroughAMappingArrives(t *testing.T) {
 	t.Parallel()
