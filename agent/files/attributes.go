@@ -94,8 +94,8 @@ func writeXattrs(path string, all []filetree.Xattr) error {
 	return nil
 }
 
-// setAttributes gives a name in a directory the owner, extended attributes, mode and time of an entry. A new owner takes
-// away capabilities and the set-user-ID bit, so it comes first. No process may have the directory.
+// setAttributes gives a name in a directory the owner, extended attributes, mode and time of an entry. A new owner
+// takes away capabilities and the set-user-ID bit, so it comes first. No process may have the directory.
 func setAttributes(dir int, name string, e *filetree.Entry) error {
 	if err := unix.Fchownat(dir, name, int(e.UID), int(e.GID), unix.AT_SYMLINK_NOFOLLOW); err != nil {
 		return err

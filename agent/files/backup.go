@@ -139,8 +139,8 @@ func (b *backup) frozenPass(ctx context.Context) (p *pass, still bool, err error
 // freezeSlack is how long after their limit the runtime thaws processes that the agent has not.
 const freezeSlack = 2 * time.Second
 
-// freeze freezes processes, and reports whether all of them ran: one that does not yet may start at any time. thaw may be
-// called often, and must be called also after an error.
+// freeze freezes processes, and reports whether all of them ran: one that does not yet may start at any time. thaw may
+// be called often, and must be called also after an error.
 func (b *backup) freeze(ctx context.Context, users map[api.ProcessID]bool) (thaw func() error, all bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, b.cfg.FreezeMax)
 	defer cancel()

@@ -1,7 +1,7 @@
 // Package files reads and writes the files of volumes for the leader: for backups, restores and moves.
 //
-// It works as root in directories that an app controls, and may change meanwhile. So it goes from directory to directory
-// by descriptors, one name at a time, and follows no link at all. It never opens a device or a pipe.
+// It works as root in directories that an app controls, and may change meanwhile. So it goes from directory to
+// directory by descriptors, one name at a time, and follows no link at all. It never opens a device or a pipe.
 //
 // Its memory does not grow with the number of files, because their lists are on the disk. It does hold the names of one
 // directory, the chunks of one file, and a path for each file with hard links.

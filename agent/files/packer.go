@@ -56,8 +56,8 @@ func newPacker(conn *filetree.Conn, work string) *packer {
 	}
 }
 
-// learn reads the last list, and decides which of the packs in the vault to go on with. The chunks in one that is mostly
-// of no use any more are sent again, so that it can be removed with the last backup that names it.
+// learn reads the last list, and decides which of the packs in the vault to go on with. The chunks in one that is
+// mostly of no use any more are sent again, so that it can be removed with the last backup that names it.
 func (p *packer) learn(list *filetree.Reader, packs map[filetree.PackID]api.Bytes) error {
 	live := map[filetree.PackID]api.Bytes{}
 	for {

@@ -73,7 +73,7 @@ func (r *rack) addNotes(node *rig.Part) (end func() int) {
 		defer close(ended)
 		c := rig.HTTP(node.Host.Addr().String())
 		defer c.CloseIdleConnections()
-		for c.Timeout = time.Minute; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		for c.Timeout = time.Minute; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) { // the pace of the load
 			resp, err := c.Post(fmt.Sprintf("https://notes.%s.%s/cgi-bin/add?%d", ledgerApp, rig.Domain, count+1), "", http.NoBody)
 			var body []byte
 			if err == nil {

@@ -1,9 +1,9 @@
 // Package filetree is the form in which the files of volumes travel between agents and the leader, and in which backups
 // list them. It touches no disk.
 //
-// A stream is a sequence of records, and ends with one of the kind End. A list is a stream of entries alone. Paths begin
-// with the name of a volume, and are in the order of Compare: a directory comes right before what is in it. So two
-// lists can be compared without having either in memory.
+// A stream is a sequence of records, and ends with one of the kind End. A list is a stream of entries alone. Paths
+// begin with the name of a volume, and are in the order of Compare: a directory comes right before what is in it. So
+// two lists can be compared without having either in memory.
 package filetree
 
 import (

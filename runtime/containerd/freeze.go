@@ -49,7 +49,8 @@ func (f freezer) set(value string) error {
 // guardScript thaws when its input ends, or after a time. It outlives the signals that end its parent's group or unit.
 const guardScript = `trap '' HUP INT TERM; timeout -s KILL "$1" cat >/dev/null; echo "$2" >"$3"`
 
-// guard starts a process that thaws when the caller has died, or hangs beyond a limit. end thaws, and ends that process.
+// guard starts a process that thaws when the caller has died, or hangs beyond a limit. end thaws, and ends that
+// process.
 func (f freezer) guard(limit time.Duration) (end func() error, err error) {
 	cmd := exec.Command("/bin/sh", "-c", guardScript, "slipway-thaw",
 		strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), f.thaw, f.control)

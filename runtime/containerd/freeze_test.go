@@ -59,7 +59,7 @@ func TestNobodyStaysFrozen(t *testing.T) {
 		}
 		_ = agent.Process.Signal(sig)
 		for began := time.Now(); frozen() && time.Since(began) < 20*time.Second; {
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(10 * time.Millisecond) // polls
 		}
 		if frozen() {
 			t.Errorf("still frozen after %s", sig)

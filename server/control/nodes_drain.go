@@ -28,7 +28,8 @@ func (s *Server) PlanDrain(ctx context.Context, r *pb.NodeRequest) (*pb.Document
 		}
 	}
 	plan.Moves = visible
-	plan.Volumes = slices.DeleteFunc(plan.Volumes, func(d api.DrainVolume) bool { return !s.cfg.Callers.Visible(ctx, d.App) })
+	plan.Volumes = slices.DeleteFunc(plan.Volumes,
+		func(d api.DrainVolume) bool { return !s.cfg.Callers.Visible(ctx, d.App) })
 	return document(plan, nil)
 }
 

@@ -138,9 +138,11 @@ func (s shelf) receive(
 	}
 }
 
-// prove restores a backup beside its volumes, and gives it its status. If the node cannot do that, the leader still reads
-// all of it, to find damage.
-func (r *runner) prove(ctx context.Context, record *api.VolumeRecord, open func(*api.VolumeRecord) bool, d *description) {
+// prove restores a backup beside its volumes, and gives it its status. If the node cannot do that, the leader still
+// reads all of it, to find damage.
+func (r *runner) prove(
+	ctx context.Context, record *api.VolumeRecord, open func(*api.VolumeRecord) bool, d *description,
+) {
 	s, b := r.shelf(record.ID), &d.Backup
 	err := r.while(ctx, record, open, []api.NodeID{record.Current.Node}, func(ctx context.Context) error {
 		conn, end, err := r.connect(ctx, record.Current.Node, filetree.Request{Job: filetree.Prove,

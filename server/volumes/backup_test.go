@@ -213,7 +213,7 @@ INSERT INTO accounts SELECT value, 0, randomblob(3000) FROM generate_series(1, 1
 
 // suspend stands in for the freezer of a cgroup.
 func suspend(p *os.Process) (thaw func() error) {
-	for _ = p.Signal(syscall.SIGSTOP); ; time.Sleep(time.Millisecond) {
+	for _ = p.Signal(syscall.SIGSTOP); ; time.Sleep(time.Millisecond) { // polls
 		if stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Pid)); err != nil || bytes.Contains(stat, []byte(") T ")) {
 			return func() error { return p.Signal(syscall.SIGCONT) }
 		}

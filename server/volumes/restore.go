@@ -34,7 +34,9 @@ func (r *runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
 }
 
 // restoreOnAnyNode waits until a node can take a restore, and does it there. It has no turn while it waits.
-func (r *runner) restoreOnAnyNode(ctx context.Context, asked *api.VolumeRecord, open func(*api.VolumeRecord) bool) error {
+func (r *runner) restoreOnAnyNode(
+	ctx context.Context, asked *api.VolumeRecord, open func(*api.VolumeRecord) bool,
+) error {
 	for began := r.Now(); ; {
 		var node api.NodeID
 		whyNot := ""
@@ -65,7 +67,8 @@ func (r *runner) restoreOnAnyNode(ctx context.Context, asked *api.VolumeRecord, 
 // restore sends the files of a backup to a node.
 func (r *runner) restore(ctx context.Context, record *api.VolumeRecord, node api.NodeID) error {
 	into := record.Restore.Into.Directory
-	if err := r.propose(ctx, state.StartFileRestore{App: record.App, Volume: record.ID, Into: into, Node: node}); err != nil {
+	start := state.StartFileRestore{App: record.App, Volume: record.ID, Into: into, Node: node}
+	if err := r.propose(ctx, start); err != nil {
 		return err
 	}
 	record, ok := r.Store.View().Volume(record.App, record.ID)

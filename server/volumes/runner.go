@@ -1,5 +1,5 @@
-// Package volumes does what the state asks for the files in volumes: it backs them up into the vault, restores them, and
-// moves them between nodes. It runs on the leader, and agents do the work on the disks; see package filetree.
+// Package volumes does what the state asks for the files in volumes: it backs them up into the vault, restores them,
+// and moves them between nodes. It runs on the leader, and agents do the work on the disks; see package filetree.
 //
 // In the vault, the backups of a record are below volumes/ID: packs/PACK has chunks, lists/LIST the files of a backup
 // with the places of their chunks, and backups/BACKUP describes one that is complete.

@@ -120,8 +120,8 @@ func (p *part) takes(e *filetree.Entry) bool {
 // openMax is how many packs are open at once.
 const openMax = 128
 
-// packReader reads chunks. The vault has only streams, but a list mostly names the chunks of each pack in their order. So
-// packs stay open, and each is read about once.
+// packReader reads chunks. The vault has only streams, but a list mostly names the chunks of each pack in their order.
+// So packs stay open, and each is read about once.
 type packReader struct {
 	shelf
 	opened []*openPack // the last one that was used comes last

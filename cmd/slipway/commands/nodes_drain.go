@@ -264,7 +264,8 @@ func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 // sayMoved waits until the services whose data have left since the last poll are ready again, and prints their pauses.
 func (w *drainWatch) sayMoved(ctx context.Context, now api.NodeInfo) error {
 	for _, r := range movable(w.info) {
-		if w.printed[string(r.ID)] || slices.ContainsFunc(now.Volumes, func(v api.VolumeRecord) bool { return v.ID == r.ID }) {
+		there := slices.ContainsFunc(now.Volumes, func(v api.VolumeRecord) bool { return v.ID == r.ID })
+		if there || w.printed[string(r.ID)] {
 			continue
 		}
 		moved := false

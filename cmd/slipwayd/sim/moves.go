@@ -92,8 +92,9 @@ func (n *node) uses(data string) bool {
 
 // checkCopied: once the last pass of a move has begun, the servers give the old data to no process.
 func (w *World) checkCopied(v *state.View, k api.ServiceKey) {
+	runs := func(p *api.Process) bool { return p.Desired == api.DesiredRun }
 	for _, r := range v.RecordedVolumes(k) {
-		if r.Paused() != "" && slices.ContainsFunc(v.UsersOf(r), func(p *api.Process) bool { return p.Desired == api.DesiredRun }) {
+		if r.Paused() != "" && slices.ContainsFunc(v.UsersOf(r), runs) {
 			w.fail("a process of %s is to run on data that are paused for a move", k)
 		}
 	}
