@@ -150,7 +150,10 @@ func TestAMigrationIsUndone(t *testing.T) {
 	// A restart continues the history. Turning it off restarts nothing, and drops the slot.
 	stopped := string(a.copyOf(a.app, "resource-database").ID)
 	a.Must("ps", "stop", stopped, "-a", a.app)
-	a.replacedAll(a.app, []string{stopped})
+	a.Await("the database to run again", time.Minute, func() (string, bool) {
+		out := a.Must("resources", "--json", "-a", a.app)
+		return out, !strings.Contains(out, stopped) && strings.Count(out, `"running"`) == 2
+	})
 	a.sql("database", "INSERT INTO orders VALUES (5)")
 	written := time.Now()
 	a.Await("the last row in the window", time.Minute, func() (string, bool) {

@@ -53,6 +53,7 @@ func TestReleasedData(t *testing.T) {
 	}
 	d.restoresAll(backups, "before the end of the upgrade")
 	d.Must("rack", "upgrade", "--finish")
+	withArchive{rack: r, app: d.app}.awaitWindows(1)
 	d.kept(databases, "the end of the upgrade")
 	if now := ids(d.live(d.app)); now != all {
 		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", all, now)

@@ -49,6 +49,7 @@ func TestResourcesKeepTheirData(t *testing.T) {
 	sql("INSERT INTO visits SELECT now() FROM generate_series(1, 1000)")
 	contains(t, "redis", r.In("SET seen 42\n").Must("resources", "console", "cache", "-a", app), "OK")
 
+	withArchive{rack: r, app: app}.awaitWindows(1) // pg_basebackup would be among its processes
 	before := r.pids(app)
 	r.Must("env", "set", "GREETING=welcome", "--promote", "-a", app)
 	after := r.pids(app)

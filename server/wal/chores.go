@@ -30,8 +30,8 @@ type baseAnswer struct {
 // chores is what runChores remembers.
 type chores struct {
 	*keeper
-	// No base backup is made before baseAfter, as long as the stream is failed. None is proved before proofAfter.
-	failed                *stream
+	// While the stream is that of the last base backup, none is made before baseAfter. None is proved before proofAfter.
+	last                  *stream
 	baseAfter, proofAfter time.Time
 }
 
@@ -77,7 +77,7 @@ func (c *chores) work(ctx context.Context) (time.Duration, error) {
 	}
 	last, found := all.lastReach(s.history)
 	due := all.baseDue(s.history, func(after time.Time) time.Time { return backups.NextTurn(c.key, w.schedule, after) })
-	if c.failed == s {
+	if c.last == s {
 		due = later(due, c.baseAfter)
 	}
 	now := c.cfg.Now()
@@ -153,9 +153,10 @@ func (c *chores) createBase(ctx context.Context, s *stream) (b *base, err error)
 		return nil, errStreamEnded
 	}
 	now := c.cfg.Now()
+	c.last, c.baseAfter = s, now.Add(time.Minute)
 	c.with(func() {
 		if c.said.BaseFailed = setback(c.said.BaseFailed, now, err); err != nil {
-			c.failed, c.baseAfter = s, now.Add(min(max(now.Sub(c.said.BaseFailed.Since), 10*time.Second), againAfter))
+			c.baseAfter = now.Add(min(max(now.Sub(c.said.BaseFailed.Since), 10*time.Second), againAfter))
 		}
 	})
 	return b, err
