@@ -40,6 +40,8 @@ type Archive struct {
 	Marks []Mark `json:"marks,omitempty"`
 	// Replaced is when a restore or a revert last replaced the data. Their WAL does not continue that of before.
 	Replaced time.Time `json:"replaced,omitzero"`
+	// Outdated means that all windows have the data of before, because the present ones have no base backup yet.
+	Outdated bool `json:"outdated,omitempty"`
 }
 
 // Latest returns the latest time to which the database can be restored; zero for none. The archive may be nil.

@@ -83,6 +83,7 @@ func (c *change) noteArchive(cmd NoteArchive) *api.Error {
 	if r.Archive != nil {
 		old = *r.Archive
 	}
+	a.Outdated = a.Outdated || old.Outdated && !a.Replaced.Equal(old.Replaced) // the sender did not know yet
 	a.Replaced = old.Replaced
 	a.Marks = slices.DeleteFunc(slices.Clone(old.Marks), func(m api.Mark) bool {
 		return len(a.Windows) > 0 && m.At.Before(a.Windows[0].From)
@@ -137,14 +138,14 @@ func (c *change) markArchive(cmd MarkArchive) *api.Error {
 func (c *change) endHistory(r *api.VolumeRecord) {
 	if r.Archive != nil {
 		r.Archive = new(*r.Archive)
-		r.Archive.Replaced = c.at
+		r.Archive.Replaced, r.Archive.Outdated = c.at, true
 	}
 }
 
 // archiveWayBack is wayBack for a database whose archive is newer than a backup, which may be nil; "" for any other.
 func archiveWayBack(r *api.VolumeRecord, b *api.Backup) (command, backup string) {
 	latest := r.Archive.Latest()
-	if latest.IsZero() || b != nil && b.Created.After(latest) {
+	if latest.IsZero() || b != nil && (b.Created.After(latest) || r.Archive.Outdated) {
 		return "", ""
 	}
 	return "slipway resources restore " + r.Name() + " -a " + string(r.App),

@@ -151,7 +151,7 @@ func TestTheLatestPointSaysWhatItLacks(t *testing.T) {
 		"a piece is missing":      {archived().days(1, proved).hole().wal(1, 1), 0, "is missing"},
 		"a history has no backup": {archived().days(1, proved).begin().wal(1, 1), 0, "no base backup"},
 	} {
-		p, err := c.catalog().latest(hour(c.known))
+		p, err := c.catalog().latest(hour(c.known), epoch)
 		if err != nil || !p.At.Equal(hour(25)) || !strings.Contains(p.Short, c.short) || (p.Short == "") != (c.short == "") {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
@@ -159,6 +159,17 @@ func TestTheLatestPointSaysWhatItLacks(t *testing.T) {
 		if err := p.Refusal("shop", "db", "copy"); c.short != "" && !strings.HasSuffix(fmt.Sprint(err), advice) {
 			t.Errorf("%s: the refusal is %v", name, err)
 		}
+	}
+}
+
+// TestReplacedDataAreNotTheLatest: a node may be lost right after a restore, before any WAL of the new data has come.
+func TestReplacedDataAreNotTheLatest(t *testing.T) {
+	l := archived().days(1, proved)
+	if p, err := l.catalog().latest(epoch, hour(25)); err != nil || !strings.Contains(p.Short, "were replaced at") {
+		t.Errorf("%+v, %v", p, err)
+	}
+	if p, err := l.begin().base(untried).catalog().latest(epoch, hour(25)); err != nil || p.Short != "" {
+		t.Errorf("with a base backup of the new data: %+v, %v", p, err)
 	}
 }
 

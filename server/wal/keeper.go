@@ -167,6 +167,7 @@ func (k *keeper) note(ctx context.Context, gap string) {
 	if err == nil {
 		a = summarise(k.archive.folder, files)
 		a.Marks, a.Replaced, a.Through = old.Marks, old.Replaced, later(a.Through, old.Through)
+		a.Outdated = parseCatalog(k.archive.folder, files).outdated(old.Replaced)
 	} else if a.Base != nil {
 		a.Base = new(*a.Base)
 	}

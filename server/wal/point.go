@@ -24,15 +24,19 @@ func (r reach) point(at time.Time, stop lsn) api.Point {
 	}
 }
 
-// latest returns the latest point. known is a time up to which the vault has had all commits.
-func (c catalog) latest(known time.Time) (api.Point, error) {
+// latest returns the latest point. known is a time up to which the vault has had all commits, and replaced is
+// that of api.Archive.
+func (c catalog) latest(known, replaced time.Time) (api.Point, error) {
 	all := c.reaches()
 	if len(all) == 0 {
 		return api.Point{}, errNothing
 	}
 	r := all[len(all)-1]
 	p := r.point(r.window().To, r.run.end)
-	if known = later(known, c.through()); known.After(p.At) {
+	if c.outdated(replaced) {
+		p.Short = fmt.Sprintf("its data were replaced at %s, and the archive has only those of before",
+			api.FormatMoment(replaced))
+	} else if known = later(known, c.through()); known.After(p.At) {
 		why := "a file of the WAL between the two is missing"
 		if r.history != c[len(c)-1] {
 			why = "no base backup goes with the later WAL"

@@ -89,6 +89,12 @@ func (c catalog) windows() (merged []api.Window) {
 	return merged
 }
 
+// outdated reports whether all that can be restored is from before the data were replaced.
+func (c catalog) outdated(replaced time.Time) bool {
+	all := c.reaches()
+	return len(all) > 0 && !all[len(all)-1].history.begun.After(replaced)
+}
+
 // summarise returns what follows from the files of an archive. The newest base backup has no message.
 func summarise(folder string, files []vault.File) (a api.Archive) {
 	c := parseCatalog(folder, files)

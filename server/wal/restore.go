@@ -37,6 +37,7 @@ func (r *Runner) Describe(ctx context.Context, record *api.VolumeRecord) (api.Ar
 	}
 	if old := record.Archive; old != nil {
 		now.Marks, now.Replaced, now.Through = old.Marks, old.Replaced, later(now.Through, old.Through)
+		now.Outdated = parseCatalog(a.folder, files).outdated(old.Replaced)
 	}
 	return now, nil
 }
@@ -59,7 +60,7 @@ func (r *Runner) Find(ctx context.Context, record *api.VolumeRecord, m api.When)
 	case m.BeforeRelease != "":
 		p, err = c.beforeRelease(r.cfg.Store.View(), record.App, known.Marks, api.ReleaseID(m.BeforeRelease))
 	case m.At.IsZero():
-		p, err = c.latest(known.Through)
+		p, err = c.latest(known.Through, known.Replaced)
 	default:
 		p, err = c.at(m.At)
 	}

@@ -268,7 +268,7 @@ func (a *kept) at(t time.Time) api.Point {
 
 func (a *kept) latest() api.Point {
 	a.t.Helper()
-	p, err := a.catalog().latest(time.Time{})
+	p, err := a.catalog().latest(time.Time{}, time.Time{})
 	a.check(err)
 	return p
 }

@@ -80,7 +80,8 @@ func afterLoss(ctx context.Context, rack *client.Client, app api.AppName, r api.
 		return nil, err
 	}
 	b, err := chooseBackup(ctx, rack, app, r, nil)
-	if err != nil && api.CodeOf(err) != api.CodeNotFound || b.Created.After(archive.Latest()) {
+	if err != nil && api.CodeOf(err) != api.CodeNotFound || b.Created.After(archive.Latest()) ||
+		err == nil && archive.Outdated {
 		return nil, err
 	}
 	return &api.When{}, nil
@@ -107,7 +108,9 @@ func (r restore) toPoint(ctx context.Context, from api.ResourceName, m api.When,
 }
 
 // describeArchive returns the archive of a resource; nil if it has none.
-func describeArchive(ctx context.Context, rack *client.Client, app api.AppName, r *api.ResourceInfo) (*api.Archive, error) {
+func describeArchive(
+	ctx context.Context, rack *client.Client, app api.AppName, r *api.ResourceInfo,
+) (*api.Archive, error) {
 	if !hasArchive(r.Type) || r.Service == "" && r.Status != "detached" {
 		return nil, nil
 	}
