@@ -121,6 +121,9 @@ type BuildOptions struct {
 	Rehearse bool `json:"rehearse,omitzero" since:"12"`
 	// Moves is the resource whose data have moved to where the manifest of this build has it. Only the rack sets it.
 	Moves ResourceName `json:"moves,omitempty" since:"10"`
+	// Upgrades is the resource for whose upgrade the build fetches an image. Such a build has no release. Only the rack
+	// sets it.
+	Upgrades ResourceName `json:"upgrades,omitzero" since:"12"`
 }
 
 // Image is one image in the rack's registry.

@@ -47,18 +47,34 @@ type Disk struct {
 	Level      DiskLevel `json:"level"`
 	// Since is when Level last changed. Servers set it.
 	Since time.Time `json:"since,omitzero"`
-	// Oversized lists the services of the node whose volumes take more than they reserve, by app and service.
+	// Oversized lists the services of the node whose volumes take 80 % or more of what they reserve, by app and service.
 	Oversized []OversizedVolume `json:"oversized,omitempty"`
 }
 
-// OversizedVolume says that the volumes of a service take more space on a node than it reserves there.
+// OversizedVolume says that the volumes of a service take nearly all the space that it reserves on a node, or more.
 type OversizedVolume struct {
 	App      AppName     `json:"app"`
 	Service  ServiceName `json:"service"`
 	Size     Bytes       `json:"size"`
 	Reserved Bytes       `json:"reserved"`
-	// Since is when that was first reported. Servers set it.
+	// Limited means that the file system refuses writes beyond Reserved.
+	Limited bool `json:"limited,omitzero" since:"12"`
+	// Since is when its state was first reported. Servers set it.
 	Since time.Time `json:"since,omitzero"`
+}
+
+// State returns "filling" from 80 % of the reserved space, "full" from 97 % of a limit, "oversized" above what is
+// reserved without a limit, and otherwise "".
+func (v *OversizedVolume) State() string {
+	switch {
+	case v.Reserved == 0 || v.Size < v.Reserved/100*80:
+		return ""
+	case v.Limited && v.Size >= v.Reserved/100*97: // a file of the log of Postgres, 16 MiB, may not fit
+		return "full"
+	case v.Size > v.Reserved:
+		return "oversized"
+	}
+	return "filling"
 }
 
 // Percent returns how much of the space or of the inodes is used, whichever is more. It is rounded up, as in df.

@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -264,6 +265,19 @@ type ProcessStatus struct {
 	Finished time.Time `json:"finished,omitzero"`
 	// Images is set by a build process that succeeded.
 	Images map[ServiceName]Image `json:"images,omitempty"`
+}
+
+// PartKilled begins the message of a process that runs on after the kernel has killed a part of it, such as one backend
+// of Postgres.
+const PartKilled = "the kernel killed a part of it for lack of memory"
+
+// Killed returns the message of a process that runs on after such a kill; otherwise "".
+func (s *ProcessStatus) Killed() string {
+	if s.State != StateRunning || !strings.HasPrefix(s.Message, PartKilled) {
+		return ""
+	}
+	killed, _, _ := strings.Cut(s.Message, "; ") // the rest is about its health
+	return killed
 }
 
 // Texts is a list of strings that is usually empty and then takes only the space of a pointer: a rack keeps a million

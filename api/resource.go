@@ -10,9 +10,9 @@ import (
 type ResourceInfo struct {
 	Name ResourceName `json:"name"`
 	Type string       `json:"type"`
-	// Status is running, starting, deleting, elsewhere (the environment has its URL), unsupported (the rack cannot run
-	// this type), lost (somebody has deleted it at AWS), or detached (it is no longer in the manifest, and its data are
-	// kept).
+	// Status is running, starting, upgrading, deleting, elsewhere (the environment has its URL), unsupported (the rack
+	// cannot run this type), lost (somebody has deleted it at AWS), or detached (it is no longer in the manifest,
+	// and its data are kept).
 	Status string `json:"status"`
 	// URL is the URL for services; "" for callers who may not see environments.
 	URL string `json:"url,omitempty"`
@@ -36,6 +36,10 @@ type ResourceInfo struct {
 	Archive *Archive `json:"archive,omitempty"`
 	// Waiting says why it does not run.
 	Waiting string `json:"waiting,omitempty"`
+	// Password is the last change of its password; nil for none.
+	Password *Password `json:"password,omitempty"`
+	// Killed says that the kernel has killed a part of its process for lack of memory, and when; "" if it has not.
+	Killed string `json:"killed,omitempty"`
 	// Apps lists the apps that use the resource, if it is a shared one.
 	Apps []AppName `json:"apps,omitempty"`
 	// Usage is set if it was requested and the resource runs.
@@ -51,9 +55,11 @@ type ResourceInfo struct {
 
 // ResourceUsage is what a backing service uses, with the limits. What could not be measured is 0.
 type ResourceUsage struct {
-	// Disk is the size of its data. DiskReserved is what the node reserves for them; 0 means no limit.
+	// Disk is the size of its data. DiskReserved is what the node reserves for them, and DiskLimit the size at which
+	// the file system refuses writes; 0 for none.
 	Disk         Bytes `json:"disk"`
 	DiskReserved Bytes `json:"disk_reserved,omitempty"`
+	DiskLimit    Bytes `json:"disk_limit,omitempty"`
 	Memory       Bytes `json:"memory"`
 	MemoryMax    Bytes `json:"memory_max"`
 	// Connections does not include the one that measures.

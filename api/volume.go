@@ -13,6 +13,8 @@ type VolumeInfo struct {
 	Size    Bytes     `json:"size"`
 	Created time.Time `json:"created,omitzero"`
 	Problem string    `json:"problem,omitempty"`
+	// Limit is the size at which the file system refuses writes to it; 0 for none.
+	Limit Bytes `json:"limit,omitempty"`
 }
 
 // DeletedApp is a deleted app that can still be restored.

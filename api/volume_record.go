@@ -40,6 +40,10 @@ type VolumeRecord struct {
 	BackedUp time.Time      `json:"backed_up,omitzero" since:"12"`
 	// Generations is the highest number that a generation has had.
 	Generations int32 `json:"generations"`
+	// Version is the server that an upgrade, or the way back from one, has given a database; nil if there was none.
+	Version *DatabaseVersion `json:"version,omitempty"`
+	// Password is the last change of the password of a database; nil for none.
+	Password *Password `json:"password,omitempty"`
 }
 
 // Key returns the key of the service.
@@ -94,6 +98,8 @@ type Generation struct {
 	Backup BackupID `json:"backup,omitempty"`
 	// Moment is the time to which the WAL after that backup was replayed; zero if it was not a base backup.
 	Moment time.Time `json:"moment,omitzero"`
+	// Version is the server that its data need, if an upgrade lies between it and the generation in use.
+	Version *DatabaseVersion `json:"version,omitempty"`
 	// Used lists the volumes that have had data, as Volume.Directory names them: a process has started on them, and for a
 	// database it has also accepted connections. No process starts while one of them is missing.
 	Used []string `json:"used,omitempty"`
@@ -150,6 +156,8 @@ type Restore struct {
 	Files *FileRestore `json:"files,omitempty" since:"12"`
 	// Point is set if the data come from an archive. Backup is then its base backup.
 	Point *Point `json:"point,omitempty"`
+	// Upgrade is set, and Backup is not, if the data come from the database itself.
+	Upgrade *ResourceUpgrade `json:"upgrade,omitempty"`
 }
 
 // Source returns the words for what is restored.
@@ -167,6 +175,9 @@ const startMax = 10 * time.Minute
 // means that the database accepts connections on the generation in use.
 func (r *VolumeRecord) AwaitRestore(generation int32, ready bool, now time.Time) (more bool, err error) {
 	switch last := r.Restore; {
+	case last != nil && last.Into.Number == generation && last.Status == RestoreFailed && last.Upgrade != nil:
+		return false, Errorf(CodeConflict, "%s was not upgraded: %s; it keeps %s and all its data", r.Name(), last.Message,
+			last.Upgrade.From)
 	case last != nil && last.Into.Number == generation && last.Status == RestoreFailed:
 		return false, Errorf(CodeConflict, "%s was not restored: %s; the data of %s have not changed", last.Source(),
 			last.Message, r.Name())

@@ -40,6 +40,21 @@ func Tune(spec *api.ServiceSpec, command []string, memory api.Bytes) (tuned []st
 	return command, nil
 }
 
+// Isolated returns a command with which a server listens only inside its container, and changes no data by itself. A
+// cache then has no limit but its memory, so that it takes all that a full one has.
+func Isolated(kind string, command []string) []string {
+	b := resourceTemplates[kind]
+	command = slices.Clip(command)
+	for _, s := range map[string][][2]string{
+		"postgres": {{"listen_addresses", "127.0.0.1"}},
+		"mysql":    {{"bind-address", "127.0.0.1"}, {"loose-mysqlx", "OFF"}, {"event-scheduler", "OFF"}},
+		"redis":    {{"bind", "127.0.0.1"}, {"maxmemory", "0"}, {"repl-diskless-sync-delay", "0"}},
+	}[b.scheme] {
+		command = b.setting(command, s[0], s[1])
+	}
+	return command
+}
+
 // officialImages matches the official images of SQL databases and those that only add an extension, in any registry.
 var officialImages = regexp.MustCompile(
 	`^([^/]+[.:][^/]+/)?((docker/)?(library/)?(postgres|mysql|mariadb)|postgis/postgis|pgvector/pgvector)([:@].*)?$`)

@@ -43,6 +43,40 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 	return ""
 }
 
+// imageName and imageTag match what an upgrade may name.
+var (
+	imageName = regexp.MustCompile(`^[a-z0-9][\w.:/@-]{0,254}$`)
+	imageTag  = regexp.MustCompile(`^\w[\w.-]{0,127}$`)
+)
+
+// UpgradedImage returns the image that a resource is upgraded to: another one, or its own with a version as the tag.
+func UpgradedImage(spec *api.ServiceSpec, version, image string) (string, error) {
+	name := spec.Name.Resource()
+	switch {
+	case (version == "") == (image == ""):
+		return "", api.Errorf(api.CodeInvalid, "an upgrade of %s needs either a version or an image", name)
+	case version != "" && !imageTag.MatchString(version):
+		return "", api.Errorf(api.CodeInvalid, "version %.80q is not the tag of an image, such as 18", version)
+	case version != "":
+		image, _, _ = strings.Cut(spec.Image, "@")
+		image = strings.TrimSuffix(image, ":"+tag(image)) + ":" + version
+	case !imageName.MatchString(image):
+		return "", api.Errorf(api.CodeInvalid, "%.80q is not the name of an image, such as postgres:18", image)
+	}
+	next := *spec
+	next.Image = image
+	from, to := programOf(spec, nil), programOf(&next, nil)
+	switch n := min(len(from.version), len(to.version)); {
+	case image == spec.Image:
+		return "", api.Errorf(api.CodeConflict, "resource %s runs %s already", name, image)
+	case slices.Compare(to.version[:n], from.version[:n]) < 0:
+		return "", api.Errorf(api.CodeConflict,
+			"resource %s runs version %s, and %s is older; to undo an upgrade of the last day: slipway volumes revert %s", name, from,
+			to, name)
+	}
+	return image, nil
+}
+
 // skipsMySQL returns a version with long support that an upgrade of MySQL may not skip, but does; "" for none.
 func skipsMySQL(from, to []int) string {
 	for _, stop := range [][]int{{8, 0}, {8, 4}} {

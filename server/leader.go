@@ -10,6 +10,7 @@ import (
 	"slipway/server/aws"
 	"slipway/server/certificates"
 	"slipway/server/control"
+	"slipway/server/passwords"
 	"slipway/server/rehearsals"
 	"slipway/server/standbys"
 	"slipway/server/volumes"
@@ -104,6 +105,12 @@ func (s *Server) term(ctx context.Context) error {
 			Now: time.Now, Log: s.cfg.Log})
 	})
 	group.Go(func() error { return s.keeper.Run(ctx) })
+	group.Go(func() error {
+		return passwords.Run(ctx, passwords.Config{
+			Store: s.store, Agents: tunnels{s}, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log,
+		})
+	})
+	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
 		return certificates.RotateTickets(ctx,
 			certificates.TicketConfig{Store: s.store, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})

@@ -46,6 +46,31 @@ func (c *Client) RevertVolume(
 		&pb.VolumeRequest{App: string(app), Volume: string(id), Generation: generation, RequestId: requestID()}))
 }
 
+// UpgradeResource starts to copy the data of a database into a new version of its image, or into another image. One of
+// the two is "". VolumeRecords shows the result.
+func (c *Client) UpgradeResource(
+	ctx context.Context, app api.AppName, name api.ResourceName, version, image string,
+) (api.VolumeRecord, error) {
+	return one[api.VolumeRecord](c.rpc.UpgradeResource(ctx, &pb.UpgradeResourceRequest{
+		App: string(app), Resource: string(name), Version: version, Image: image, RequestId: requestID(),
+	}))
+}
+
+// The steps of ChangePassword for a change in progress.
+const (
+	PasswordFinish = "finish" // ends the old password without waiting for the processes that have it
+	PasswordUndo   = "undo"   // goes back to the old password
+)
+
+// ChangePassword starts to give a resource a new password, unless a change is in progress; step is "" for that.
+// VolumeRecords shows the result.
+func (c *Client) ChangePassword(
+	ctx context.Context, app api.AppName, name api.ResourceName, step string,
+) (api.VolumeRecord, error) {
+	return one[api.VolumeRecord](c.rpc.ChangePassword(ctx,
+		&pb.ChangePasswordRequest{App: string(app), Resource: string(name), Step: step, RequestId: requestID()}))
+}
+
 // PrepareRestore checks that a backup can be restored into a resource, and starts a backup of the data that this would
 // replace. That one has no ID if the resource does not run.
 func (c *Client) PrepareRestore(

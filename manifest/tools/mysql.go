@@ -25,12 +25,17 @@ done`
 	// The events of a dump must not run a second time.
 	rehearse := ready + `"$client" $as -e 'SET GLOBAL event_scheduler = OFF' </dev/null || exit 1
 ` + load + "replace"
+	head := login + script("common.sh", "mysql.sh")
 	t := Tools{
+		Schema: "no_rows=--no-data\n" + head + "backup", Logins: head + script("mysql_logins.sh"),
+		Obstacles: head + `ask -e "SELECT CONCAT('table ', table_schema, '.', table_name, ' would lose its history: ',
+	'change the version in the manifest and deploy instead') FROM information_schema.tables WHERE table_type = 'SYSTEM VERSIONED'"`,
+
 		Console: login + `exec "$client" $as "$db"`,
 		Export:  login + `exec "$dump" $as $more ` + all + ` "$db"`,
 		Others:  login + script("mysql.sh") + "other_databases",
 		Import:  load + "import",
-		Backup:  login + script("common.sh", "mysql.sh") + "backup",
+		Backup:  head + "backup",
 		Replace: load + "replace",
 		Count:   count,
 		Locks:   login + script("mysql_locks.sh"),

@@ -11,20 +11,36 @@ const (
 SELECT format('SELECT %L, count(*) FROM %I.%I', schemaname || '.' || tablename, schemaname, tablename)
 FROM pg_tables WHERE schemaname !~ '^pg_' AND schemaname <> 'information_schema' \gexec
 END`
+	postgresExtensions = `names=$(on postgres -c 'SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2') || exit 1
+printf '%s\n' "$names" | while IFS= read -r name; do
+	on "$name" -c "SELECT extname || ' in database ' || current_database() FROM pg_extension" </dev/null || exit 1
+done`
+	postgresObstacles = `on postgres <<'END'
+SELECT format('database %s accepts no connections: allow them, or drop it', datname) FROM pg_database
+WHERE NOT datallowconn AND datname <> 'template0' AND datconnlimit <> -2;
+SELECT format('transaction %s is prepared: commit it, or roll it back', gid) FROM pg_prepared_xacts;
+END`
 )
 
 // Postgres returns the tools of PostgreSQL.
 func Postgres() Tools {
 	ready := postgresLogin + awaitServer(`psql -c 'SELECT 1' "$POSTGRES_DB"`)
 	adapt := "adapt='" + strings.ReplaceAll(script("postgres_adapt.awk"), "'", `'\''`) + "'\n"
-	load := postgresLogin + adapt + script("common.sh", "receive.sh", "postgres.sh", "postgres_load.sh")
+	load := postgresLogin + "alternate=" + Alternate + "\n" + adapt +
+		script("common.sh", "receive.sh", "postgres.sh", "postgres_load.sh")
 	rehearse := ready + load + "replace"
+	head := postgresLogin + "alternate=" + Alternate + "\n" + script("common.sh", "postgres.sh")
+	backup := head + script("postgres_backup.sh")
 	return Tools{
+		Schema: "no_rows=--schema-only\n" + backup, Extensions: head + postgresExtensions,
+		Obstacles: head + postgresObstacles, Logins: head + script("postgres_logins.sh"),
+		Available: head + "on postgres -c 'SELECT name FROM pg_available_extensions'",
+
 		Console: postgresLogin + `exec psql "$POSTGRES_DB"`,
 		Export:  postgresLogin + `exec pg_dump --no-owner --no-acl "$POSTGRES_DB"`,
 		Others:  postgresLogin + script("postgres.sh") + "other_databases",
 		Import:  load + "import",
-		Backup:  postgresLogin + script("common.sh", "postgres.sh", "postgres_backup.sh"),
+		Backup:  backup,
 		Replace: load + "replace",
 		Count:   postgresCount,
 		Locks:   postgresLogin + script("postgres_locks.sh"),

@@ -1,5 +1,9 @@
 package tools
 
+// redisLogin finds the password, if it has changed since the process started.
+const redisLogin = `present=/tmp/.slipway-password; test ! -s $present || REDISCLI_AUTH=$(cat $present)
+`
+
 // Redis returns the tools of Redis and Valkey, whose programs have different names. They load a dump with a second
 // server on another port, because a server reads a dump only when it starts. The real server then replicates from it,
 // or gets its keys one by one in an import. Keys with an expiry are not counted.
@@ -29,7 +33,8 @@ while :; do
 	sleep 1
 done
 ` + client + " replicaof no one >/dev/null"
-	return Tools{
+	t := Tools{
+		Logins:  programs + script("common.sh", "redis_logins.sh"),
 		Console: "exec " + client + ` ${RESOURCE_HOST:+-h "$RESOURCE_HOST" -p "$RESOURCE_PORT"} $RESOURCE_TLS`,
 		Export:  export, Backup: export, Count: count(""),
 		Import: programs + script("common.sh", "receive.sh", "redis_import.sh"),
@@ -49,4 +54,11 @@ fi
 	` + follow + `
 ) & wait $!`,
 	}
+	for _, command := range []*string{
+		&t.Logins, &t.Console, &t.Export, &t.Backup, &t.Count, &t.Import, &t.Connections, &t.Try, &t.Rehearse, &t.Serve,
+		&t.Ready, &t.Follow, &t.Copy,
+	} {
+		*command = redisLogin + *command
+	}
+	return t
 }

@@ -47,6 +47,12 @@ type Tools struct {
 	LocksMemory int64
 	// Ready waits until a server that has just started accepts connections.
 	Ready string
+	// Schema is Backup without the rows. Extensions writes "NAME in database DATABASE" for each one in use, and Available
+	// the names of those that the server has. Obstacles writes a line for each kind of data that Backup would leave out.
+	Schema, Extensions, Available, Obstacles string
+	// Logins makes the server accept the one or two logins that it reads, and no others of the rack: a password, a space
+	// and a user in each line, the newest first. The other commands keep working.
+	Logins string
 	// settings writes those of the database that Export leaves out, and that only the same type understands.
 	settings string
 }
@@ -54,6 +60,9 @@ type Tools struct {
 // ExitRefused is the exit code of Import, Replace and Rehearse if the dump is at fault: it is not whole, or the server
 // refused it. After any other failure, such as a full disk or a server that was killed, the dump may be good.
 const ExitRefused = 65
+
+// Alternate is added to the name of the owner of a Postgres server for the second role, which acts as the owner.
+const Alternate = "_alternate"
 
 //go:embed scripts
 var scripts embed.FS

@@ -117,6 +117,9 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 	}
 	b.Ended, b.Images, b.Failure = c.at, cmd.Images, cmd.Failure
 	b.Status = api.BuildFailed
+	if b.Options.Upgrades != "" && cmd.Failure == "" {
+		b.Status = api.BuildComplete
+	}
 	if cmd.Release != nil {
 		if err := c.createRelease(CreateRelease{Release: *cmd.Release, Base: cmd.Base}); err != nil {
 			return err

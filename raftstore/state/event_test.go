@@ -32,6 +32,7 @@ var byMachines = []Command{
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go
 	BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{}, BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{},
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/volumes
+	BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{}, // see volume_upgrade_test.go
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
 }
 

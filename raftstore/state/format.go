@@ -71,6 +71,7 @@ func Later() map[uint32][]Command {
 			BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{},
 			BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{}, EndFileRestore{},
 			BeginMove{}, StartMove{}, PauseMove{}, EndMove{},
+			BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{},
 		},
 	}
 	maps.Copy(later, upcoming())

@@ -27,11 +27,13 @@ func DiskMoved(stored, now *api.Disk) bool {
 	return stored.Level != now.Level || far(int64(stored.Size), int64(now.Size), int64(now.Size)) ||
 		far(int64(stored.Free), int64(now.Free), int64(now.Size)) || far(stored.FreeInodes, now.FreeInodes, now.Inodes) ||
 		!slices.EqualFunc(stored.Oversized, now.Oversized, func(a, b api.OversizedVolume) bool {
-			return sameService(a, b) && a.Reserved == b.Reserved && !far(int64(a.Size), int64(b.Size), 10*int64(a.Size))
+			return sameState(a, b) && a.Reserved == b.Reserved && !far(int64(a.Size), int64(b.Size), 10*int64(a.Size))
 		})
 }
 
-func sameService(a, b api.OversizedVolume) bool { return a.App == b.App && a.Service == b.Service }
+func sameState(a, b api.OversizedVolume) bool {
+	return a.App == b.App && a.Service == b.Service && a.State() == b.State()
+}
 
 // Apply changes a copy of the node. It returns the events, with their type, app, object and message.
 func (r ReportDisk) Apply(n *api.Node, at time.Time) (events []api.Event) {
@@ -50,13 +52,13 @@ func (r ReportDisk) Apply(n *api.Node, at time.Time) (events []api.Event) {
 	d.Oversized = slices.Clone(d.Oversized)
 	for i := range d.Oversized {
 		v := &d.Oversized[i]
-		if k := slices.IndexFunc(old.Oversized, func(o api.OversizedVolume) bool { return sameService(o, *v) }); k >= 0 {
+		if k := slices.IndexFunc(old.Oversized, func(o api.OversizedVolume) bool { return sameState(o, *v) }); k >= 0 {
 			v.Since = old.Oversized[k].Since
 			continue
 		}
 		v.Since = at
 		events = append(events, api.Event{
-			Type: "volume.oversized", App: v.App, Object: api.ServiceKey{App: v.App, Service: v.Service}.String(),
+			Type: "volume." + v.State(), App: v.App, Object: api.ServiceKey{App: v.App, Service: v.Service}.String(),
 			Message: fmt.Sprintf("its data take %s on node %s, and it reserves %s", v.Size, n.Name, v.Reserved),
 		})
 	}

@@ -153,6 +153,9 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	}
 	c.replaceProcess(p, &next)
 	c.noteVolumes(&p.Observed, &next)
+	if killed := status.Killed(); killed != "" && killed != p.Observed.Killed() && c.Format() >= FormatVolumes {
+		c.event("process.oom", p.App, string(p.ID), killed)
+	}
 	switch {
 	case c.unheard:
 	case p.Observed.State != status.State:

@@ -76,14 +76,14 @@ func (c *change) releaseInUse(r *api.Release) bool {
 	return false
 }
 
-// buildInUse reports whether a release uses the build.
+// buildInUse reports whether a release or a database uses the build.
 func (c *change) buildInUse(b *api.Build) bool {
 	for r := range c.Releases(b.App) {
 		if r.Build == b.ID {
 			return true
 		}
 	}
-	return false
+	return c.needsBuild(b)
 }
 
 // removeApp removes a deleted app and all its records, once none of its processes is live.

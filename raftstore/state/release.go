@@ -101,8 +101,8 @@ func (v *View) sameImage(x, y *api.Release, service api.ServiceName) bool {
 	if x.Build == y.Build {
 		return true
 	}
-	a, known := v.Build(x.Build)
-	b, known2 := v.Build(y.Build)
+	a, known := v.Build(v.VersionIn(x.ID, service).Build)
+	b, known2 := v.Build(v.VersionIn(y.ID, service).Build)
 	same := func(name api.ServiceName) bool { return a.Images[name].Digest == b.Images[name].Digest }
 	return known && known2 && a.Images[service].Digest != "" && same(service) && same(api.InitImage(service))
 }

@@ -80,6 +80,7 @@ type View struct {
 	backupsOpen   table.Table[string]          // being made or tried again
 	restoresOpen  table.Table[string]          // volumes
 	volumesBusy   table.Table[string]          // whose files are being backed up, restored or moved
+	passwords     table.Table[string]          // volumes
 	auditIndex    eventIndex
 	historyIndex  eventIndex
 	// subnetsFrom is where the search for a free subnet starts: all before it are taken.

@@ -77,6 +77,7 @@ func (c *change) saveVolume(r api.VolumeRecord) {
 	if r.Replication != nil {
 		mark(&c.changes.Endpoints, r.Key()) // of its readers
 	}
+	set(c, &c.passwords, r.Password != nil, key, key)
 	c.changes.MarkService(r.Key())
 }
 
@@ -85,6 +86,7 @@ func (c *change) eraseVolume(r *api.VolumeRecord) {
 	drop(c, &c.volumes, volumeKey(r))
 	drop(c, &c.restoresOpen, volumeKey(r))
 	drop(c, &c.volumesBusy, volumeKey(r))
+	drop(c, &c.passwords, volumeKey(r))
 	c.changes.MarkService(r.Key())
 }
 

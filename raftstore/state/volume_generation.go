@@ -62,6 +62,14 @@ func (c *change) applyToVolumes(cmd Command) *api.Error {
 		return c.dropAppBackup(cmd)
 	case BeginAppRestore:
 		return c.beginAppRestore(cmd)
+	case BeginUpgrade:
+		return c.beginUpgrade(cmd)
+	case PauseDatabase:
+		return c.pauseDatabase(cmd)
+	case BeginPassword:
+		return c.beginPassword(cmd)
+	case MovePassword:
+		return c.movePassword(cmd)
 	case FillVolume:
 		return c.fillVolume(cmd)
 	case EndRestore:
@@ -100,6 +108,10 @@ func idle(r *api.VolumeRecord) *api.Error {
 	if !r.Restoring() {
 		return nil
 	}
+	if up := r.Restore.Upgrade; up != nil {
+		return api.Errorf(api.CodeConflict, "%s is being upgraded to %s; wait for that: slipway volumes -a %s", r.Name(),
+			up.To.Image, r.App)
+	}
 	return api.Errorf(api.CodeConflict, "%s is being restored into %s; wait for that: slipway volumes -a %s",
 		r.Restore.Source(), r.Name(), r.App)
 }
@@ -114,6 +126,7 @@ func (c *change) nextGeneration(r *api.VolumeRecord, suffix string) api.Generati
 // failed are removed, so that they do not delay the next copy. Those that a move has stopped stay: the routers hold
 // requests for their successor.
 func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
+	c.changeVersion(r, &g)
 	old := r.Current
 	c.resetStandbys(r, reason)
 	for _, p := range slices.Collect(c.ProcessesOf(r.Key())) {

@@ -30,6 +30,8 @@ type (
 		Volume     api.VolumeID
 		Generation int32
 		Failure    string
+		// Notes say what an upgrade has left out.
+		Notes string `json:",omitempty"`
 	}
 )
 
@@ -132,6 +134,8 @@ func (c *change) endRestore(cmd EndRestore) *api.Error {
 		c.failRestore(&r, fmt.Sprintf("node %s, where the backup was loaded, takes no processes now", into.NodeName))
 	case r.Restore.Set != "":
 		c.useTogether(&r)
+	case r.Restore.Upgrade != nil:
+		c.endUpgrade(&r, cmd.Notes)
 	default:
 		c.useRestored(&r)
 	}
@@ -156,6 +160,9 @@ func (c *change) failRestore(r *api.VolumeRecord, why string) {
 
 // failOneRestore is failRestore without the other parts of the restore of an app.
 func (c *change) failOneRestore(r *api.VolumeRecord, why string) {
+	if r.Isolated() {
+		c.restartDatabase(r, "its upgrade has failed")
+	}
 	r.Restore.Status, r.Restore.Message, r.Restore.Ended = api.RestoreFailed, why, c.at
 	if p, ok := c.Process(r.Restore.Process); ok && p.Live() {
 		c.retire(p, "the restore has failed")
@@ -165,6 +172,10 @@ func (c *change) failOneRestore(r *api.VolumeRecord, why string) {
 		r.Older = append(r.Older, g)
 	}
 	c.saveVolume(*r)
+	if r.Restore.Upgrade != nil {
+		c.event("upgrade.failed", r.App, r.Name(), why)
+		return
+	}
 	c.event("restore.failed", r.App, r.Name(), why)
 }
 

@@ -162,6 +162,8 @@ func runRules() map[string]rule {
 		control + "ListVolumeRecords": read,
 		control + "GiveUpVolume":      deploy,
 		control + "RevertVolume":      deploy,
+		control + "UpgradeResource":   deploy,
+		control + "ChangePassword":    deploy, // and access to each app that uses the resource, see there
 
 		control + "MoveVolume":         deploy,
 		control + "BackUpVolume":       deploy,

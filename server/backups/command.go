@@ -16,6 +16,11 @@ func (r *Runner) shell(ctx context.Context, p *api.Process, script string, in io
 	return remote.Shell(ctx, r.cfg.Agents, p, script, in, out)
 }
 
+// shellOf returns the shell of a process, which ends with ctx.
+func (r *Runner) shellOf(ctx context.Context, p *api.Process) Shell {
+	return func(script string, in io.Reader, out io.Writer) error { return r.shell(ctx, p, script, in, out) }
+}
+
 // countRows runs a script that writes a line for each table, and returns the numbers of rows.
 func (r *Runner) countRows(ctx context.Context, p *api.Process, script string) (rows, error) {
 	var out bytes.Buffer

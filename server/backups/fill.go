@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/passwords"
 	"slipway/server/remote"
 )
 
@@ -52,6 +53,11 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
 		if b := backupOf(r.cfg.Store.View(), record); b != nil && b.Status != api.BackupRunning {
 			r.stopStale(ctx, b) // the source that a cache copies from
 		}
+	} else if record.Restore.Upgrade != nil {
+		var err error
+		if end.Notes, err = r.upgrade(ctx, record); err != nil {
+			end.Failure = err.Error()
+		}
 	} else if err := r.fill(ctx, record); err != nil {
 		end.Failure = err.Error()
 	}
@@ -84,7 +90,7 @@ func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 	}
 	ctx, ended := r.whileLive(ctx, p.ID)
 	defer ended()
-	err = r.shell(ctx, p, manifest.ToolsOf(b.Type).Ready, nil, nil)
+	err = r.prepare(ctx, record, p)
 	if err == nil {
 		err = r.replace(ctx, b, p)
 	}
@@ -95,6 +101,19 @@ func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 		return fmt.Errorf("load backup %s: %w", b.ID, err)
 	}
 	return r.shutDown(ctx, p.ID)
+}
+
+// prepare waits until a new database accepts connections, and gives it the present logins of its resource.
+func (r *Runner) prepare(ctx context.Context, record *api.VolumeRecord, p *api.Process) error {
+	err := r.shell(ctx, p, manifest.ToolsOf(record.Resource).Ready, nil, nil)
+	if err != nil || record.Password == nil || record.Password.Number == 1 && record.Password.Phase == api.PasswordFailed {
+		return err
+	}
+	logins, err := r.cfg.Secrets.Logins(record)
+	if err != nil {
+		return err
+	}
+	return passwords.Tell(ctx, r.cfg.Agents, record, p, &logins)
 }
 
 // backupOf returns the backup that is being restored; nil if it is gone.
@@ -123,6 +142,9 @@ func (r *Runner) startFilling(ctx context.Context, record *api.VolumeRecord, b *
 		ID: api.NewIDs(r.cfg.Rand()).Process(), App: record.App, Service: spec.Name, Kind: api.KindRun,
 		Release: release.ID, Ask: fillingAsk(v, record.Key(), spec, disk),
 		Cause: "restores backup " + string(b.ID), Run: &api.RunSpec{Timeout: restoreMax, Author: "rack", Restore: b.ID},
+	}
+	if up := record.Restore.Upgrade; up != nil {
+		p.Cause = "takes the data for " + up.To.Image
 	}
 	if err := r.cfg.Secrets.SealCommand(&p, secrets.Services[spec.Name].Command); err != nil {
 		return nil, err

@@ -35,6 +35,7 @@ type Objects interface {
 type Secrets interface {
 	Release(r *api.Release) (api.ReleaseSecrets, error)
 	SealCommand(p *api.Process, command []string) error
+	Logins(r *api.VolumeRecord) (api.Logins, error)
 	Backup(b *api.Backup) (string, error)
 	SealBackup(b *api.Backup, key string) error
 }

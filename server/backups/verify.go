@@ -31,7 +31,7 @@ func (r *Runner) verify(ctx context.Context, b *api.Backup) {
 	Prove(b, func(use func(io.Reader) error) error {
 		_, err := r.read(ctx, b, use)
 		return err
-	}, func(script string, in io.Reader, out io.Writer) error { return r.shell(ctx, p, script, in, out) })
+	}, r.shellOf(ctx, p))
 	if now, _ := r.cfg.Store.View().Process(p.ID); b.Status == api.BackupUntried && now != nil && !now.Live() {
 		b.Message = "the process that was to load it ended: " + now.Observed.Message
 	}

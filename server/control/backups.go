@@ -67,7 +67,7 @@ func (s *Server) CreateBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Doc
 	req := s.request(ctx, r.GetRequestId())
 	b := api.Backup{
 		ID: req.ids.Backup(), App: a.Name, Resource: api.ResourceName(r.GetId()), Status: api.BackupRunning,
-		Author: req.actor, Created: s.cfg.Now(), Type: spec.Resource, Image: spec.Image,
+		Author: req.actor, Created: s.cfg.Now(), Type: spec.Resource, Image: imageName(v, a.Name, spec),
 	}
 	_, err = s.propose(ctx, req, "backup", state.PutBackup{Backup: b})
 	return document(publicBackup(&b), err)

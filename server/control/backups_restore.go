@@ -49,8 +49,8 @@ func (s *Server) PrepareRestore(ctx context.Context, r *pb.RestoreBackupRequest)
 	req := s.request(ctx, r.GetRequestId())
 	b := api.Backup{
 		ID: req.ids.Backup(), App: chosen.App, Resource: cmp.Or(api.ResourceName(r.GetResource()), chosen.Resource),
-		Status: api.BackupRunning, Author: req.actor, Created: s.cfg.Now(), Type: spec.Resource, Image: spec.Image,
-		Before: chosen.ID,
+		Status: api.BackupRunning, Author: req.actor, Created: s.cfg.Now(), Type: spec.Resource,
+		Image: imageName(v, chosen.App, spec), Before: chosen.ID,
 	}
 	_, err = s.propose(ctx, req, "backup", state.PutBackup{Backup: b})
 	return document(publicBackup(&b), err)

@@ -103,6 +103,9 @@ func (s *Server) finishBuild(ctx context.Context, b *api.Build, images map[api.S
 	if ctx.Err() != nil { // the next leader spreads them again
 		return context.Cause(ctx)
 	}
+	if b.Options.Upgrades != "" {
+		return s.finishFetch(ctx, b, images)
+	}
 	base := &api.Release{App: b.App}
 	if newest, ok := newestRelease(s.cfg.Store.View(), b.App); ok {
 		base = newest

@@ -42,6 +42,10 @@ func (r *release) setBuild(v *state.View, a *api.App, id string) error {
 		return api.Errorf(api.CodeConflict, "build %s is %s; a release needs a complete one, see: slipway builds -a %s", b.ID,
 			b.Status, a.Name)
 	}
+	if b.Options.Upgrades != "" {
+		return api.Errorf(api.CodeConflict, "build %s has only an image of resource %s; see: slipway builds -a %s", b.ID,
+			b.Options.Upgrades, a.Name)
+	}
 	r.build, r.manifest = b.ID, b.Manifest
 	r.description = "build:" + id + strings.TrimPrefix(r.description, "env")
 	return nil
@@ -180,6 +184,10 @@ func pinResourceImages(
 	for i := range b.Services {
 		spec := &b.Services[i]
 		if spec.Resource == "" {
+			continue
+		}
+		if runs := v.Upgraded(b.App, spec); runs != nil && runs.Image == spec.Image {
+			images[spec.Name] = imageOf(v, *runs, spec.Name)
 			continue
 		}
 		before, then := lastDeployed(v, b.App, spec.Name)

@@ -36,6 +36,9 @@ func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 	}
 	for i := range m.Resources {
 		info := resourceInfo(v, a, &m.Resources[i])
+		if err := s.renewInfo(v, a, &info); err != nil {
+			return nil, pb.Error(err)
+		}
 		if !s.cfg.Callers.CanExec(ctx) {
 			info.URL, info.ReadURL = "", ""
 		}
@@ -75,6 +78,7 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 	for p := range v.LiveOf(key) {
 		if p.Kind == api.KindService && p.Ready {
 			info.Status, info.Process, info.Node = "running", p.ID, processInfo(v, p).Node
+			info.Killed = p.Observed.Killed()
 		}
 	}
 	for _, record := range v.RecordedVolumes(key) {

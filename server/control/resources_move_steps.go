@@ -29,7 +29,7 @@ func (s *Server) createToMove(ctx context.Context, m *move, r *pb.MoveResourceRe
 	if err != nil {
 		return err
 	}
-	if version := versionOf(m.inRack.Image, m.kind); options["version"] == "" && version != "" {
+	if version := versionOf(imageName(m.v, m.app.Name, m.inRack), m.kind); options["version"] == "" && version != "" {
 		options["version"] = version
 	}
 	req := s.request(ctx, r.GetRequestId())

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"fmt"
 
 	"slipway/api"
 	"slipway/manifest"
@@ -22,17 +23,38 @@ func (s *Server) checkVersions(
 		if then == nil || len(v.VolumesOf(api.ServiceKey{App: app, Service: spec.Name})) == 0 {
 			continue
 		}
+		runs := v.VersionIn(before.ID, spec.Name)
+		next, last, is, was := *spec, *then, images[spec.Name], imageOf(v, runs, spec.Name)
+		if upgraded := v.Upgraded(app, spec); upgraded != nil {
+			next.Image, is = upgraded.Image, imageOf(v, *upgraded, spec.Name)
+		}
+		last.Image = runs.Image
 		var nextEnv, beforeEnv []string
-		if is, was := images[spec.Name], releaseImages(v, before)[spec.Name]; is.Digest != "" && is.Digest != was.Digest {
+		if is.Digest != "" && is.Digest != was.Digest {
 			nextEnv, beforeEnv = s.imageEnv(ctx, is), s.imageEnv(ctx, was)
 		}
-		if why := manifest.Misfit(spec, then, nextEnv, beforeEnv); why != "" {
-			return api.Errorf(api.CodeConflict,
-				"%s has data of %s, which %s cannot use: %s; nothing was deployed: keep the version, or add a resource with another name and copy the data there: slipway resources copy",
-				spec.Name, then.Image, spec.Image, why)
+		why := manifest.Misfit(&next, &last, nextEnv, beforeEnv)
+		if why == "" {
+			continue
 		}
+		advice := "add a resource with another name and copy the data there: slipway resources copy"
+		if _, err := manifest.UpgradedImage(&last, "", next.Image); err == nil && next.Resource == last.Resource {
+			advice = fmt.Sprintf("upgrade the data first: slipway resources upgrade %s --image %s -a %s", spec.Name.Resource(),
+				next.Image, app)
+		}
+		return api.Errorf(api.CodeConflict,
+			"%s has data of %s, which %s cannot use: %s; nothing was deployed: keep the version, or %s", spec.Name, last.Image,
+			next.Image, why, advice)
 	}
 	return nil
+}
+
+// imageOf returns the image of a version of a resource; it is zero if its build is gone.
+func imageOf(v *state.View, version api.DatabaseVersion, service api.ServiceName) api.Image {
+	if b, ok := v.Build(version.Build); ok {
+		return b.Images[service]
+	}
+	return api.Image{}
 }
 
 // releaseImages returns the images of a release; nil if its build is gone.

@@ -110,6 +110,11 @@ func (s *Secrets) SealBackup(b *api.Backup, key string) error {
 	return err
 }
 
+// Logins opens the passwords of a resource whose password has been changed.
+func (s *Secrets) Logins(r *api.VolumeRecord) (api.Logins, error) {
+	return open[api.Logins](s.keyring, r.Password.Sealed, "logins/"+string(r.ID))
+}
+
 // Store opens the secret key of the bucket for backups.
 func (s *Secrets) Store(b *state.BackupStore) (string, error) {
 	return open[string](s.keyring, b.Sealed, "bucket/"+b.URL())

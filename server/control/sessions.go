@@ -78,6 +78,9 @@ func (s *Server) processSession(stream sessionStream, open *pb.Open) error {
 	if err != nil {
 		return err
 	}
+	if err := checkPaused(v, p); err != nil {
+		return err
+	}
 	open.Process, open.Service = string(p.ID), string(p.Service)
 	if what := described(open); what != "" {
 		s.noteSession(stream.Context(), v, state.NoteSession{App: a.Name, Object: open.Process, What: what}, open.Tty)

@@ -26,7 +26,7 @@ func needGenerations(v *state.View) error {
 // findVolume returns the record of a volume.
 func findVolume(v *state.View, app api.AppName, id api.VolumeID) (*api.VolumeRecord, error) {
 	if r, ok := v.Volume(app, id); ok {
-		return r, nil
+		return publicRecord(r), nil
 	}
 	return nil, api.NotFoundSee("volume", string(id), nil, "slipway volumes -a "+string(app))
 }
@@ -40,7 +40,7 @@ func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.D
 	}
 	list := []api.VolumeStatus{}
 	for _, record := range v.Volumes(a.Name) {
-		one := api.VolumeStatus{VolumeRecord: *record, Loss: v.LossOf(record), Idle: isIdle(v, record)}
+		one := api.VolumeStatus{VolumeRecord: *publicRecord(record), Loss: v.LossOf(record), Idle: isIdle(v, record)}
 		one.Older = slices.DeleteFunc(slices.Clone(one.Older), func(g api.Generation) bool { return v.Removed(g.Node) })
 		for p := range v.LiveOf(record.Key()) {
 			one.Ready = one.Ready ||
@@ -102,7 +102,10 @@ func lossOf(v *state.View, k api.ServiceKey) (loss *api.Loss) {
 // losses adds which data cannot be used, and the way back.
 func (w *whyBuilder) losses(records []*api.VolumeRecord) {
 	for _, r := range records {
-		if r.Restoring() {
+		if r.Restoring() && r.Restore.Upgrade != nil {
+			w.add(r.Restore.Into.Created, string(r.Service),
+				"it is being upgraded to %s, and accepts no connections during the copy", r.Restore.Upgrade.To.Image)
+		} else if r.Restoring() {
 			w.add(r.Restore.Into.Created, string(r.Service), "%s is being restored", r.Restore.Source())
 		} else if r.Moving() {
 			w.add(r.Move.Into.Created, string(r.Service), "its volume is moving to node %s", r.Move.Into.NodeName)

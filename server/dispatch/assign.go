@@ -23,6 +23,7 @@ type secrets interface {
 	TicketKeys(r *state.TicketKeys) (string, error)
 	Drain(r *state.LogDrain) (api.DrainTarget, error)
 	Managed(r *state.ManagedResource) (string, error)
+	Logins(r *api.VolumeRecord) (api.Logins, error)
 	Values(v *state.CloudValues) (map[string]string, error)
 }
 
@@ -56,6 +57,9 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		return a, err
 	}
 	a.Spec, a.Image = withShares(v, app, release.ID, *spec), image
+	if err := withVersion(v, p, &a); err != nil {
+		return a, err
+	}
 	a.Spec.Singleton = spec.Singleton || spec.WritesSharedVolume() && alone(v, app, p)
 	a.Spec.Health.Host = cmp.Or(a.Spec.Health.Host, ownName(v, p.App, spec))
 	if service, ok := v.Service(p.Key()); ok && p.Kind == api.KindService {
@@ -93,10 +97,13 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		}
 	}
 	tune(&a, mine.Command)
+	isolate(v, p, &a)
 	if p.Rehearses() != "" {
 		if err := rehearse(&a, p, secret.Resources); err != nil {
 			return api.Assignment{}, err
 		}
+	} else if err := renewLogins(v, app, &a, secret.Env, open); err != nil {
+		return a, err
 	}
 	addStandby(v, p, &a)
 	err = addGeneration(v, p, &a)

@@ -63,6 +63,10 @@ func (plain) Values(v *state.CloudValues) (out map[string]string, err error) {
 	return out, err
 }
 
+func (plain) Logins(r *api.VolumeRecord) (logins api.Logins, err error) {
+	return logins, json.Unmarshal(r.Password.Sealed, &logins)
+}
+
 func (plain) Drain(r *state.LogDrain) (api.DrainTarget, error) {
 	return api.DrainTarget{URL: string(r.Sealed)}, nil
 }

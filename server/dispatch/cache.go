@@ -43,6 +43,7 @@ type templateKey struct {
 	purge    bool
 	volumes  string
 	values   uint64 // their version
+	logins   int64  // their version
 }
 
 // template is the JSON of an assignment without what differs between copies: the members of the environment, each with
@@ -105,6 +106,7 @@ func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secre
 	}
 	if app, ok := v.App(p.App); ok {
 		at.purge, at.volumes = app.Deleting && v.PurgesVolumesOnDelete(), app.Volumes
+		at.logins = passwordsVersion(v, app)
 		if held := valuesOf(v, app); held != nil {
 			at.values = held.Version
 		}

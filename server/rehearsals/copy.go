@@ -133,6 +133,12 @@ func (r *rehearsal) fill(ctx context.Context, spec *api.ServiceSpec, source, int
 
 // passwordOf returns the password of a real database.
 func (r *rehearsal) passwordOf(source *api.Process) (string, error) {
+	for _, record := range r.Store.View().RecordedVolumes(source.Key()) {
+		if record.Password != nil {
+			logins, err := r.Secrets.Logins(record)
+			return logins.Given(record.Password.Phase).Password, err
+		}
+	}
 	release, err := r.open(r.Store.View(), source.Release)
 	if err != nil {
 		return "", err

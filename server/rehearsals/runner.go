@@ -27,6 +27,7 @@ type Store interface {
 // Secrets opens and seals the secrets in the state.
 type Secrets interface {
 	Release(r *api.Release) (api.ReleaseSecrets, error)
+	Logins(r *api.VolumeRecord) (api.Logins, error)
 	Values(v *state.CloudValues) (map[string]string, error)
 	SealVariables(p *api.Process, env map[string]string) error
 }

@@ -95,6 +95,7 @@ func (s *stage) Next(ctx context.Context, after uint64) (*state.View, error) {
 
 func (s *stage) Release(r *api.Release) (api.ReleaseSecrets, error)   { return s.secrets[r.ID], nil }
 func (s *stage) Values(*state.CloudValues) (map[string]string, error) { return nil, nil }
+func (s *stage) Logins(*api.VolumeRecord) (api.Logins, error)         { return api.Logins{}, nil }
 func (s *stage) SealVariables(*api.Process, map[string]string) error  { return nil }
 
 func (s *stage) OpenStream(_ context.Context, _ api.NodeID, open *pb.Open) (remote.Stream, error) {

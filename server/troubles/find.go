@@ -43,6 +43,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).volumes,
 	(*search).stuckVolumes,
 	(*search).standbys,
+	(*search).passwords,
 	(*search).backups,
 	(*search).archives,
 	(*search).volumeBackups,

@@ -32,7 +32,9 @@ func (s *search) volumes(a *api.App) {
 			t.Advice = "If a disk of the node is not mounted, mount it. Type these commands only if the data are gone for good."
 		}
 		t.Summary = fmt.Sprintf("the data of %s are %s", r.Name(), t.State)
-		if last := r.Restore; r.Restoring() {
+		if last := r.Restore; last != nil && last.Upgrade != nil {
+			t.Evidence = append(t.Evidence, "its upgrade to "+last.Upgrade.To.Image+" is "+string(last.Status))
+		} else if r.Restoring() {
 			t.Evidence = append(t.Evidence, last.Source()+" is being restored")
 			t.Advice, t.Next = "", []string{command(a.Name, "volumes")}
 		} else if last != nil && last.Status == api.RestoreFailed && last.Ended.After(loss.Since) {

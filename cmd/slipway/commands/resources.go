@@ -56,7 +56,7 @@ func (s CLI) resourcesCommand() *cobra.Command {
 			Run:     s.withResource(s.enterResource),
 		}),
 		s.exportResourceCommand(), s.importResourceCommand(), s.copyResourceCommand(), s.moveResourceCommand(),
-		s.proxyResourceCommand(), s.failoverCommand(),
+		s.proxyResourceCommand(), s.failoverCommand(), s.upgradeResourceCommand(), s.passwordCommand(),
 		s.deleteResourceCommand(), s.backupResourceCommand(), s.backupsCommand(), s.restoreResourceCommand(),
 	)
 	return c
@@ -109,7 +109,8 @@ func (s CLI) describeResource(
 	return s.Print(r, func() error {
 		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "Status", r.Status, "Waits for",
 			r.Waiting, "Image", r.Image,
-			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL, "Backup", s.backupLine(r.Backup)},
+			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL,
+			"Password", s.passwordLine(r.Password), "Killed", r.Killed, "Backup", s.backupLine(r.Backup)},
 			slices.Concat(s.archiveLines(r.Archive), copiesLines(r), usageLines(r.Usage))...)...)
 	})
 }
@@ -132,7 +133,11 @@ func usageLines(u *api.ResourceUsage) []string {
 	if u.ConnectionsMax > 0 {
 		connections = fmt.Sprintf("%d of %d", u.Connections, u.ConnectionsMax)
 	}
-	return []string{"Disk", part(u.Disk, u.DiskReserved, " reserved"), "Memory", part(u.Memory, u.MemoryMax, ""),
+	disk := part(u.Disk, u.DiskReserved, " reserved, without a limit")
+	if u.DiskLimit > 0 {
+		disk = part(u.Disk, u.DiskLimit, ", which is a limit")
+	}
+	return []string{"Disk", disk, "Memory", part(u.Memory, u.MemoryMax, ""),
 		"Connections", connections, "Not known", u.Problem}
 }
 

@@ -20,8 +20,8 @@ import (
 func (s CLI) copyResourceCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: "copy FROM TO", Short: "Copy the data of a database into another one", Args: shell.Between(2, 2),
-		Long: "Copy the data of a database into another one of the app, for example to move it to AWS or to a new\n" +
-			"major version. This does the same as `slipway resources export` and `import`, without a file on your\n" +
+		Long: "Copy the data of a database into another one of the app, for example to move it to AWS.\n" +
+			"This does the same as `slipway resources export` and `import`, without a file on your\n" +
 			"machine. If it fails, the other database keeps the data it had before.\n\n" +
 			"The other database should be empty: postgres refuses tables that it has already, mysql and mariadb\n" +
 			"replace them, and redis and valkey refuse any data. What the app writes during the copy may be missing\n" +

@@ -54,8 +54,11 @@ func (s CLI) listVolumes(ctx context.Context) error {
 				s.Say("Note: %s", v.Loss)
 			}
 			if r := v.Restore; r != nil && r.Status == api.RestoreFailed && s.Now().Sub(r.Ended) < api.KeptGeneration {
-				s.Say("Note: the restore of %s into %s failed %s: %s", r.Backup, v.Name(), s.Ago(r.Ended),
-					shell.OneLine(r.Message))
+				what := fmt.Sprintf("restore of %s into %s", r.Backup, v.Name())
+				if r.Upgrade != nil {
+					what = fmt.Sprintf("upgrade of %s to %s", v.Name(), r.Upgrade.To.Image)
+				}
+				s.Say("Note: the %s failed %s: %s", what, s.Ago(r.Ended), shell.OneLine(r.Message))
 			}
 			if m := v.Move; m != nil && m.Status == api.MoveFailed && s.Now().Sub(m.Ended) < api.KeptGeneration {
 				s.Say("Note: the move of %s to node %s failed %s: %s", v.Name(), m.Into.NodeName, s.Ago(m.Ended),
@@ -72,12 +75,17 @@ func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 		if g.Backup != "" {
 			status += ", from " + g.Source()
 		}
+		if g.Version != nil {
+			status += ", with " + g.Version.Image
+		}
 		rows = append(rows, []string{string(v.ID), v.Name(), strings.Join(g.Used, " "), strconv.Itoa(int(g.Number)),
 			g.NodeName, s.Ago(g.Created), status})
 	}
 	switch {
 	case v.Waiting != "":
 		add(v.Restore.Into, "waits for a node ("+v.Waiting+")")
+	case v.Restoring() && v.Restore.Upgrade != nil:
+		add(v.Restore.Into, "being filled for "+v.Restore.Upgrade.To.Image)
 	case v.Restoring() && v.Restore.Into.Number != v.Current.Number:
 		add(v.Restore.Into, "being filled")
 	case v.Moving() && !v.Move.Switch:
@@ -144,8 +152,9 @@ func (s CLI) revertCommand() *cobra.Command {
 	yes, generation := false, int32(0)
 	c := s.NewCommand(shell.Command{
 		Use: "revert SERVICE|RESOURCE|ID", Short: "Go back to the data from before a restore", Args: shell.Between(1, 1),
-		Long: "Go back to the generation of a volume that a restore or give-up has replaced. The service restarts on\n" +
-			"the node of that generation. The present one is kept for a day, so a second revert undoes the first.",
+		Long: "Go back to the generation of a volume that a restore, upgrade or give-up has replaced. The service\n" +
+			"restarts on the node of that generation, a database with the version that it had. The present\n" +
+			"generation is kept for a day, so a second revert undoes the first.",
 		Example: "  slipway volumes revert database\n  slipway volumes revert database --generation 2",
 		Run: func(ctx context.Context, args []string) error {
 			wanted := func(g api.Generation) bool { return !g.Unfinished && (generation == 0 || g.Number == generation) }

@@ -1,7 +1,7 @@
 ask() { "$client" $as --default-character-set=utf8mb4 --max-allowed-packet=1G -N -B -r "$@"; }
 literal() { printf "'%s'" "$(printf %s "$1" | sed "s/['\\\\]/&&/g")"; }
 quoted() { printf '`%s`' "$(printf %s "$1" | sed 's/`/``/g')"; }
-everything='--single-transaction --quick --routines --events --triggers --hex-blob --max-allowed-packet=1G'
+everything="--single-transaction --quick --routines --events --triggers --hex-blob --max-allowed-packet=1G $no_rows"
 test -n "$more" || ! "$dump" --help 2>/dev/null | grep -q set-gtid-purged || more=--set-gtid-purged=OFF
 
 # databases lists those that are not the server's own.
@@ -36,7 +36,7 @@ grants() {
 	all=$(each_account 'SHOW GRANTS FOR' TRUE) || return 1
 	printf '%s\n' "$all" | me="$(quoted "$user")@\`%\`" own="$(quoted "$db").*" awk '
 		BEGIN { me = ENVIRON["me"] }
-		index($0, " TO " me) { sub(/ IDENTIFIED (BY PASSWORD [^ ]*|VIA [^ ]*( USING [^ ]*)?)/, "") }
+		index($0, " TO " me) { sub(/ IDENTIFIED (BY PASSWORD [^ ]*|VIA [^ ]*( USING [^ ]*)?( OR [^ ]*( USING [^ ]*)?)*)/, "") }
 		{ plain = $0; gsub(/\\/, "", plain) }
 		$0 == "" || $0 == "GRANT USAGE ON *.* TO " me || plain == "GRANT ALL PRIVILEGES ON " ENVIRON["own"] " TO " me { next }
 		{ print $0 ";" }'

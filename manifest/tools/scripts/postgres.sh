@@ -43,14 +43,16 @@ END
 }
 
 # roles writes all roles with their memberships and settings. The user of the resource keeps its password and rights
-# wherever they are loaded. The role of the standbys belongs to the server.
+# wherever they are loaded, and the role that alternates with it keeps its password. The role of the standbys belongs to
+# the server.
 roles() {
 	me=$(on "$POSTGRES_DB" -c 'SELECT quote_ident(session_user)') && all=$(pg_dumpall --roles-only -l "$POSTGRES_DB") || return 1
-	printf '%s\n' "$all" | me=$me awk '
+	printf '%s\n' "$all" | me=$me second=$me$alternate awk '
 		BEGIN { me = ENVIRON["me"]; by = " GRANTED BY " me ";" }
 		/^(CREATE|ALTER) ROLE slipway_standby[ ;]/ { next }
 		/^CREATE ROLE .*;$/ { print "DO $role$ BEGIN " $0 " EXCEPTION WHEN duplicate_object THEN NULL; END $role$;"; next }
 		index($0, "ALTER ROLE " me " WITH ") == 1 { next }
+		index($0, "ALTER ROLE " ENVIRON["second"] " WITH ") == 1 { sub(/ PASSWORD [^ ;]*/, "") }
 		/^GRANT / && substr($0, length($0) - length(by) + 1) == by { $0 = substr($0, 1, length($0) - length(by)) ";" }
 		{ print }'
 }

@@ -25,7 +25,7 @@ WHERE current_database() NOT IN ('postgres', 'template1');
 SELECT format('\connect %I', current_database());
 END
 	mark "contents $options"
-	PGDATABASE=$1 pg_dump --no-tablespaces </dev/null || return 1
+	PGDATABASE=$1 pg_dump --no-tablespaces $no_rows </dev/null || return 1
 	mark properties
 	properties "$1"
 }

@@ -1,0 +1,98 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) upgradeResourceCommand() *cobra.Command {
+	version, image, yes := "", "", false
+	c := s.NewCommand(shell.Command{
+		Use: "upgrade RESOURCE", Short: "Upgrade a database to a new major version", Args: shell.Between(1, 1),
+		Long: "Upgrade a database in place: its name, URL and password stay. The rack starts the new version on a new\n" +
+			"volume, and checks that it takes the extensions and the schema, while the old one keeps running. Then\n" +
+			"the database accepts no connections while all data is copied, which takes about as long as a backup\n" +
+			"with its proof. If anything fails, the old version continues with all its data. If you interrupt the\n" +
+			"command, the rack continues.\n\n" +
+			"The old version and its data are kept for a day, see: slipway volumes revert. Deployments and\n" +
+			"rollbacks whose manifest has the old version keep the new one running.",
+		Example: "  slipway resources upgrade database --version 18\n" +
+			"  slipway resources upgrade database --image pgvector/pgvector:pg18",
+		Run: func(ctx context.Context, args []string) error {
+			if (version == "") == (image == "") {
+				return shell.Usage("name the new version with either --version or --image")
+			}
+			return s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+				if !yes {
+					if err := s.Confirm(ctx, fmt.Sprintf("Upgrade %s of %s to %s? It is down while its data is copied.", r.Name,
+						app, cmp.Or(image, "version "+version))); err != nil {
+						return err
+					}
+				}
+				begun, err := rack.UpgradeResource(ctx, app, r.Name, version, image)
+				if err != nil {
+					return err
+				}
+				return s.followUpgrade(ctx, rack, &begun)
+			})(ctx, args)
+		},
+	})
+	c.Flags().StringVar(&version, "version", "", "the new tag of its image")
+	c.Flags().StringVar(&image, "image", "", "another image")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+// upgraded is the JSON output of an upgrade.
+type upgraded struct {
+	Resource   string `json:"resource"`
+	From       string `json:"from"`
+	To         string `json:"to"`
+	Generation int32  `json:"generation"`
+	// Pause is how long the database was down.
+	Pause time.Duration `json:"pause"`
+	Notes string        `json:"notes,omitempty"`
+}
+
+// followUpgrade waits for the check, and then until the new version is ready.
+func (s CLI) followUpgrade(ctx context.Context, rack *client.Client, begun *api.VolumeRecord) error {
+	up := begun.Restore.Upgrade
+	done := upgraded{Resource: begun.Name(), From: up.From, To: up.To.Image, Generation: begun.Restore.Into.Number}
+	var now api.VolumeStatus
+	await := func(enough func(*api.VolumeStatus) bool) (err error) {
+		now, err = s.awaitVolume(ctx, rack, begun, func(v *api.VolumeStatus) (bool, error) {
+			more, err := v.AwaitRestore(done.Generation, v.Ready, s.Now())
+			return more && !enough(v), err
+		})
+		return err
+	}
+	if err := s.Step("Checking "+done.Resource+" with "+done.To, func() (string, error) {
+		return "", await(func(v *api.VolumeStatus) bool { return v.Isolated() || !v.Restoring() })
+	}); err != nil {
+		return err
+	}
+	seen := s.Now()
+	if err := s.Step("Copying its data", func() (string, error) {
+		err := await(func(*api.VolumeStatus) bool { return false })
+		done.Pause = s.Now().Sub(seen)
+		return "it was down for about " + shell.FormatDuration(done.Pause), err
+	}); err != nil {
+		return err
+	}
+	if done.Notes = now.Restore.Message; done.Notes != "" {
+		s.Say("Note: %s", shell.OneLine(done.Notes))
+	}
+	s.Say("Write %s into the manifest. Until then, deployments keep it running and say so.", done.To)
+	s.Say("%s and its data are kept for a day; to go back, without what is written from now on: slipway volumes revert %s -a %s",
+		done.From, done.Resource, begun.App)
+	s.adviseRackBackup()
+	return s.Print(done, shell.Nothing)
+}

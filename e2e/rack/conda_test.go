@@ -1,0 +1,109 @@
+package rack
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/programs"
+)
+
+var conda = flag.String("conda", "", "run the tests with other versions of databases; micromamba installs them in this directory")
+
+// mysqlEntry does for MySQL what the entrypoint of the official image does.
+const mysqlEntry = `#!/bin/sh
+set -e
+mkdir -p /run/mysqld && chown -R mysql /run/mysqld /var/lib/mysql
+set -- --no-defaults --user=mysql --datadir=/var/lib/mysql --socket=/run/mysqld/mysqld.sock --skip-name-resolve "$@"
+if [ ! -d /var/lib/mysql/mysql ]; then
+	cat >/run/mysqld/first.sql <<END
+ALTER USER root@localhost IDENTIFIED BY '$MYSQL_ROOT_PASSWORD';
+CREATE USER IF NOT EXISTS root@'${MYSQL_ROOT_HOST:-%}' IDENTIFIED BY '$MYSQL_ROOT_PASSWORD';
+GRANT ALL ON *.* TO root@'${MYSQL_ROOT_HOST:-%}' WITH GRANT OPTION;
+CREATE DATABASE $MYSQL_DATABASE;
+CREATE USER $MYSQL_USER IDENTIFIED BY '$MYSQL_PASSWORD';
+GRANT ALL ON $MYSQL_DATABASE.* TO $MYSQL_USER;
+END
+	mysqld "$@" --initialize-insecure --init-file=/run/mysqld/first.sql
+fi
+exec mysqld "$@"
+`
+
+// condaImage pushes an image with the programs of packages of conda-forge, on top of the image of Debian's version.
+// Its tag is their version. files are added to it, by their paths.
+func (r *rack) condaImage(base, name, version string, files map[string]string, packages ...string) {
+	r.T.Helper()
+	must := func(err error) {
+		r.T.Helper()
+		if err != nil {
+			r.T.Fatal(err)
+		}
+	}
+	run := func(args ...string) {
+		r.T.Helper()
+		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
+			r.T.Fatalf("%s: %v\n%s", args[0], err, out)
+		}
+	}
+	prefix := filepath.Join(*conda, packages[0]+"-"+version)
+	if _, err := os.Stat(filepath.Join(prefix, "bin")); err != nil {
+		args := []string{"micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge"}
+		for _, p := range packages {
+			args = append(args, p+"="+version)
+		}
+		run(args...)
+	}
+	dir := r.T.TempDir()
+	archive := []string{"tar", "-cf", filepath.Join(dir, "layer"), "--exclude=include", "--exclude=*.a", "-C", "/", prefix[1:]}
+	for path, text := range files {
+		must(os.MkdirAll(filepath.Dir(filepath.Join(dir, path)), 0o755))
+		must(os.WriteFile(filepath.Join(dir, path), []byte(text), 0o755))
+		archive = append(archive, "-C", dir, path)
+	}
+	run(archive...)
+	layer, err := tarball.LayerFromFile(filepath.Join(dir, "layer"), tarball.WithCompressionLevel(0))
+	must(err)
+
+	cache := filepath.Join(dir, "cache")
+	unlock, err := programs.Images(cache)
+	must(err)
+	img, _, err := images.Service(base, cache)
+	unlock()
+	must(err)
+	img, err = mutate.AppendLayers(img, layer)
+	must(err)
+	file, err := img.ConfigFile()
+	must(err)
+	img, err = mutate.Config(img, withPrograms(file.Config, name, prefix, version))
+	must(err)
+	target, err := r.Registry()
+	must(err)
+	_, err = images.Push(r.T.Context(), target, "library/"+name+":"+version, img)
+	must(err)
+}
+
+// withPrograms returns the configuration of an image whose programs are those below a prefix.
+func withPrograms(c v1.Config, name, prefix, version string) v1.Config {
+	var env []string
+	for _, variable := range c.Env {
+		switch key, value, _ := strings.Cut(variable, "="); {
+		case key == "PATH":
+			env = append(env, "PATH="+prefix+"/bin:"+value)
+		case name == "mysql" && key == "MARIADB_VERSION":
+			env = append(env, "MYSQL_VERSION="+version)
+		case key == "PG_MAJOR", strings.HasSuffix(key, "_VERSION"):
+			env = append(env, key+"="+version)
+		default:
+			env = append(env, variable)
+		}
+	}
+	c.Env = env
+	return c
+}

@@ -1,0 +1,108 @@
+package state
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"slipway/api"
+	"slipway/raftstore/state/table"
+)
+
+// The commands that change the password of a resource.
+type (
+	// BeginPassword begins the change with a number, which must be the next. Undo allows that while the change before
+	// is rolling. It returns the ID of the record.
+	BeginPassword struct {
+		Key    api.ServiceKey
+		Number int
+		Apps   []api.AppName
+		Sealed []byte
+		Undo   bool
+	}
+	// MovePassword takes a change from one phase to another. If they are the same, it only stores the message.
+	MovePassword struct {
+		App      api.AppName
+		Volume   api.VolumeID
+		Number   int
+		From, To api.PasswordPhase
+		Message  string
+	}
+)
+
+// Type names of the commands in the log.
+func (BeginPassword) Type() string { return "begin_password" }
+func (MovePassword) Type() string  { return "move_password" }
+
+// Passwords iterates over the records of the resources whose password has been changed.
+func (v *View) Passwords() iter.Seq[*api.VolumeRecord] {
+	return table.Joined(v.passwords, "", v.volumes)
+}
+
+// PasswordsFor iterates over those of Passwords that the processes of an app get. A clone gets those of the resources
+// that its origin shares, unless it is its own.
+func (v *View) PasswordsFor(a *api.App) iter.Seq[*api.VolumeRecord] {
+	return func(yield func(*api.VolumeRecord) bool) {
+		for r := range v.Passwords() {
+			listed := func(name api.AppName) bool {
+				user, ok := v.App(name)
+				return ok && slices.Contains(r.Password.Apps, name) && !user.Created.After(r.Password.Began)
+			}
+			if (r.App == a.Name || listed(a.Name) || a.Origin != "" && listed(a.Origin)) && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+func (c *change) beginPassword(cmd BeginPassword) *api.Error {
+	r, _, err := c.database(cmd.Key)
+	if err != nil {
+		return err
+	}
+	last := r.Password
+	if last == nil {
+		last = &api.Password{Phase: api.PasswordDone}
+	}
+	if cmd.Number != last.Number+1 || !last.Phase.Ended() && !(cmd.Undo && last.Phase == api.PasswordRolling) {
+		return api.Errorf(api.CodeConflict, "the password of %s is being changed; see: slipway resources info %s -a %s",
+			r.Name(), r.Name(), r.App)
+	}
+	r.Password = &api.Password{
+		Number: cmd.Number, Phase: api.PasswordAdding, Began: c.at, Since: c.at, Apps: cmd.Apps, Sealed: cmd.Sealed,
+	}
+	if cmd.Undo { // the server knows both already
+		r.Password.Phase = api.PasswordRolling
+	}
+	c.saveVolume(r)
+	c.value = string(r.ID)
+	c.event("password.started", r.App, r.Name(), fmt.Sprintf("change %d", cmd.Number))
+	return nil
+}
+
+// passwordMoves has the phases that may follow each phase.
+var passwordMoves = map[api.PasswordPhase][]api.PasswordPhase{
+	api.PasswordAdding:  {api.PasswordAdding, api.PasswordRolling, api.PasswordFailed},
+	api.PasswordRolling: {api.PasswordRolling, api.PasswordEnding},
+	api.PasswordEnding:  {api.PasswordEnding, api.PasswordDone},
+}
+
+func (c *change) movePassword(cmd MovePassword) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	if p := r.Password; p == nil || p.Number != cmd.Number || p.Phase != cmd.From ||
+		!slices.Contains(passwordMoves[cmd.From], cmd.To) {
+		return api.Errorf(api.CodeConflict, "change %d of the password of %s is not %s any more", cmd.Number, r.Name(),
+			cmd.From)
+	}
+	r.Password = new(*r.Password)
+	r.Password.Phase, r.Password.Message = cmd.To, cmd.Message
+	if cmd.To != cmd.From {
+		r.Password.Since = c.at
+		c.event("password."+string(cmd.To), r.App, r.Name(), cmd.Message)
+	}
+	c.saveVolume(r)
+	return nil
+}

@@ -1,0 +1,143 @@
+package backups
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"slipway/manifest"
+)
+
+// CheckUpgrade returns an error if the new server of an upgrade cannot take the data of the old one, as far as that is
+// known without them. The old one may have clients.
+func CheckUpgrade(kind string, from, to Shell) error {
+	tools := manifest.ToolsOf(kind)
+	if tools.Schema == "" {
+		return nil
+	}
+	used, err := linesOf(from, tools.Extensions)
+	if err != nil {
+		return fmt.Errorf("list its extensions: %w", err)
+	}
+	offered, err := linesOf(to, tools.Available)
+	if err != nil {
+		return fmt.Errorf("list the extensions of the new version: %w", err)
+	}
+	missing := slices.DeleteFunc(used, func(line string) bool {
+		name, _, _ := strings.Cut(line, " in database ")
+		return slices.Contains(offered, name)
+	})
+	if len(missing) > 0 {
+		return fmt.Errorf("the new image lacks the extension %s; drop it, or choose an image that has it with --image",
+			strings.Join(missing, ", and "))
+	}
+	if err := checkObstacles(tools, from); err != nil {
+		return err
+	}
+	if _, err := transfer(from, tools.Schema, to, tools.Replace, kind); err != nil {
+		return fmt.Errorf("the new version does not take its schema: %w", err)
+	}
+	return nil
+}
+
+// checkObstacles returns an error if a server has data that a dump leaves out.
+func checkObstacles(tools manifest.Tools, from Shell) error {
+	found, err := linesOf(from, tools.Obstacles)
+	if err == nil && len(found) > 0 {
+		err = errors.New(strings.Join(found, "; "))
+	}
+	if err != nil {
+		return fmt.Errorf("it cannot be copied whole: %w", err)
+	}
+	return nil
+}
+
+// linesOf returns the lines that a script writes. An empty script writes none.
+func linesOf(sh Shell, script string) ([]string, error) {
+	if script == "" {
+		return nil, nil
+	}
+	var out strings.Builder
+	err := sh(script, nil, &out)
+	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == '\n' }), err
+}
+
+// CopyUpgrade copies all data of the old server of an upgrade, which has no clients, and counts them in the new one. It
+// returns what it has left out.
+func CopyUpgrade(kind string, from, to Shell) (notes string, err error) {
+	tools := manifest.ToolsOf(kind)
+	if err := checkObstacles(tools, from); err != nil {
+		return "", err
+	}
+	had, err := transfer(from, tools.Backup, to, cmp.Or(tools.Replace, tools.Import), kind)
+	if err != nil {
+		return "", fmt.Errorf("copy its data: %w", err)
+	}
+	if had == nil {
+		return "", compareKeys(tools.Count, from, to)
+	}
+	found, err := scanOutput(to, tools.Backup, dialectOf(kind), had.seed)
+	if err != nil {
+		return "", fmt.Errorf("count the rows in the new version: %w", err)
+	}
+	return strings.Join(had.notes, "; "), found.lacksRows(had)
+}
+
+// lacksRows returns an error for the first table of had that has fewer rows in c. Nothing else is compared, because
+// another version may write the same in other words.
+func (c *contents) lacksRows(had *contents) error {
+	for _, o := range slices.SortedFunc(maps.Keys(had.objects), func(a, b object) int {
+		return cmp.Compare(a.String(), b.String())
+	}) {
+		if want, got := had.objects[o].n, c.objects[o].n; o.kind == kindRows && got < want {
+			return fmt.Errorf("%s has %d rows, and %d in the new version", o, want, got)
+		}
+	}
+	return nil
+}
+
+// compareKeys returns an error unless two caches have as many keys without an expiry.
+func compareKeys(count string, from, to Shell) error {
+	var had, found bytes.Buffer
+	if err := errors.Join(from(count, nil, &had), to(count, nil, &found)); err != nil {
+		return fmt.Errorf("count its keys: %w", err)
+	}
+	got := parseRows(found.String())
+	for db, want := range parseRows(had.String()) {
+		if got[db] != want {
+			return fmt.Errorf("%s has %d keys, and %d in the new version", db, want, got[db])
+		}
+	}
+	return nil
+}
+
+// transfer streams what a script of one server writes into a script of another, and returns its contents if it is SQL.
+func transfer(from Shell, dump string, to Shell, load, kind string) (had *contents, err error) {
+	out, w := io.Pipe()
+	in, loading := io.Pipe()
+	dumped, loaded := make(chan error, 1), make(chan error, 1)
+	go func() {
+		err := from(dump, nil, w)
+		w.CloseWithError(err)
+		dumped <- err
+	}()
+	go func() {
+		err := to(load, in, nil)
+		in.CloseWithError(cmp.Or(err, io.ErrClosedPipe))
+		loaded <- err
+	}()
+	if d := dialectOf(kind); d != nil {
+		had, err = scan(io.TeeReader(out, loading), d, maphash.MakeSeed())
+	} else {
+		_, err = io.Copy(loading, out)
+	}
+	loading.CloseWithError(err) // without an error, this is the end of the dump
+	out.CloseWithError(err)
+	return had, cmp.Or(err, <-dumped, <-loaded) // the first to fail has given its error to the others
+}

@@ -1,0 +1,168 @@
+package control
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// ChangePassword begins to change the password of a resource, or ends or undoes the change in progress. The leader does
+// the rest.
+func (s *Server) ChangePassword(ctx context.Context, r *pb.ChangePasswordRequest) (*pb.Document, error) {
+	v, a, spec, err := s.readDatabase(ctx, r.GetApp(), r.GetResource())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	req, key := s.request(ctx, r.GetRequestId()), api.ServiceKey{App: a.Name, Service: spec.Name}
+	record, err := recordOf(v, key)
+	if err != nil || v.Succeeded(req.commandID("password")) || r.GetStep() == "" && changing(record) {
+		return document(record, err)
+	}
+	record, _ = v.Volume(a.Name, record.ID) // with its secrets
+	cmd, err := s.passwordCommand(ctx, v, record, r.GetStep())
+	if err == nil {
+		_, err = s.propose(ctx, req, "password", cmd)
+	}
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(recordOf(s.cfg.Store.View(), key))
+}
+
+func changing(r *api.VolumeRecord) bool { return r.Password != nil && !r.Password.Phase.Ended() }
+
+// passwordCommand returns the command for a step of ChangePassword.
+func (s *Server) passwordCommand(
+	ctx context.Context, v *state.View, r *api.VolumeRecord, step string,
+) (state.Command, error) {
+	last := r.Password
+	switch {
+	case step != "" && step != "finish" && step != "undo":
+		return nil, api.Errorf(api.CodeInvalid, "the change of a password has no step %.80q", step)
+	case step != "" && (last == nil || last.Phase != api.PasswordRolling):
+		return nil, api.Errorf(api.CodeConflict,
+			"%s does not have two passwords now, so there is nothing to %s; see: slipway resources info %s -a %s", r.Name(), step,
+			r.Name(), r.App)
+	case step == "" && !serves(v, r.Key(), 0):
+		return nil, api.Errorf(api.CodeConflict, "resource %s does not run, and keeps its password; see: slipway why %s -a %s",
+			r.Name(), r.Service, r.App)
+	}
+	logins, err := s.nextLogins(v, r, step != "")
+	if err != nil {
+		return nil, err
+	}
+	apps, err := s.appsWith(v, r, &logins)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(apps, func(app api.AppName) bool { return !s.cfg.Callers.Visible(ctx, app) }) {
+		return nil, api.Errorf(api.CodeDenied,
+			"resource %s is used by an app that your token cannot access, and that would restart; ask an admin of the rack", r.Name())
+	}
+	if step == "finish" {
+		return state.MovePassword{
+			App: r.App, Volume: r.ID, Number: last.Number, From: last.Phase, To: api.PasswordEnding,
+		}, nil
+	}
+	cmd := state.BeginPassword{Key: r.Key(), Number: 1, Apps: apps, Undo: step == "undo"}
+	if last != nil {
+		cmd.Number += last.Number
+	}
+	cmd.Sealed, err = seal(s.secrets.keyring, logins, "logins/"+string(r.ID))
+	return cmd, err
+}
+
+// nextLogins returns the logins of the next change: to a new one, or back to the old one.
+func (s *Server) nextLogins(v *state.View, r *api.VolumeRecord, back bool) (next api.Logins, err error) {
+	if r.Password == nil {
+		a, _ := v.App(r.App)
+		release, _ := v.Release(v.TargetRelease(a))
+		secrets, err := s.secrets.Release(release)
+		if err != nil {
+			return next, err
+		}
+		if next.Old = manifest.FirstLogin(r.Resource, passwordOf(secrets.Resources, r.Service)); next.Old.Password == "" {
+			return next, api.Errorf(api.CodeInternal, "release %s has no password for resource %s", release.ID, r.Name())
+		}
+	} else {
+		last, err := s.secrets.Logins(r)
+		if err != nil || back {
+			return api.Logins{Old: last.New, New: last.Old, Former: last.Former}, err
+		}
+		next.Old = last.Given(r.Password.Phase)
+		next.Former = slices.DeleteFunc(last.Passwords(), func(password string) bool { return password == next.Old.Password })
+	}
+	next.New = manifest.NextLogin(r.Resource, next.Old, NewPassword())
+	return next, nil
+}
+
+// appsWith lists the other apps that can log in to a resource: their newest or target release has a password that
+// works, or one for which they get that.
+func (s *Server) appsWith(v *state.View, r *api.VolumeRecord, logins *api.Logins) (apps []api.AppName, err error) {
+	works := &api.Logins{Old: logins.Old, New: logins.New}
+	for a := range v.Apps() {
+		if a.Name == r.App || a.Deleting {
+			continue
+		}
+		counts := works
+		if slices.Contains(slices.Collect(v.PasswordsFor(a)), r) {
+			counts = logins
+		}
+		newest, _ := newestRelease(v, a.Name)
+		target, _ := targetRelease(v, a)
+		active, _ := v.Release(a.Release)
+		for _, release := range slices.Compact([]*api.Release{newest, target, active}) {
+			if release == nil {
+				continue
+			}
+			env, err := s.releaseEnv(release)
+			if err != nil {
+				return nil, err
+			}
+			if slices.ContainsFunc(slices.Collect(maps.Values(env)), counts.In) {
+				apps = append(apps, a.Name)
+				break
+			}
+		}
+	}
+	return apps, nil
+}
+
+// renewInfo gives the description of a resource its present password, and the image that runs.
+func (s *Server) renewInfo(v *state.View, a *api.App, info *api.ResourceInfo) error {
+	for r := range v.PasswordsFor(a) {
+		logins, err := s.secrets.Logins(r)
+		if err != nil {
+			return err
+		}
+		info.URL = manifest.NewRenewal(&logins, r.Password.Phase).Text(info.URL)
+		if r.App == a.Name && r.Service == info.Service {
+			info.Password = publicRecord(r).Password
+		}
+	}
+	for _, r := range v.RecordedVolumes(api.ServiceKey{App: a.Name, Service: info.Service}) {
+		if r.Version.Replaces(info.Image) {
+			info.Image = r.Version.Image
+		}
+		if r.Isolated() {
+			info.Status, info.Waiting = "upgrading", "the copy of its data to "+r.Restore.Upgrade.To.Image
+		}
+	}
+	return nil
+}
+
+// publicRecord returns a record without its secrets.
+func publicRecord(r *api.VolumeRecord) *api.VolumeRecord {
+	if r.Password == nil {
+		return r
+	}
+	public := *r
+	public.Password = new(*r.Password)
+	public.Password.Sealed, public.Password.Apps = nil, nil
+	return &public
+}

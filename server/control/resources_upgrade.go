@@ -1,0 +1,115 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// UpgradeResource starts to copy the data of a database into another version, which then takes its place.
+func (s *Server) UpgradeResource(ctx context.Context, r *pb.UpgradeResourceRequest) (*pb.Document, error) {
+	return document(s.upgradeResource(ctx, r))
+}
+
+func (s *Server) upgradeResource(ctx context.Context, r *pb.UpgradeResourceRequest) (*api.VolumeRecord, error) {
+	v, a, spec, err := s.readDatabase(ctx, r.GetApp(), r.GetResource())
+	if err != nil {
+		return nil, err
+	}
+	req, key := s.request(ctx, r.GetRequestId()), api.ServiceKey{App: a.Name, Service: spec.Name}
+	if v.Succeeded(req.commandID("upgrade")) {
+		return recordOf(v, key)
+	}
+	now, next := *spec, *spec
+	now.Image = imageName(v, a.Name, spec)
+	if next.Image, err = manifest.UpgradedImage(&now, r.GetVersion(), r.GetImage()); err != nil {
+		return nil, err
+	}
+	if known := v.VolumesOf(key); !serves(v, key, 0) && (len(known) == 0 || !known[0].Restoring()) {
+		return nil, api.Errorf(api.CodeConflict, "resource %s does not run, so it cannot be upgraded; see: slipway why %s -a %s",
+			r.GetResource(), spec.Name, a.Name)
+	}
+	name := spec.Name.Resource()
+	build := api.Build{
+		ID: req.ids.Build(), App: a.Name, Author: req.actor, Reason: req.reason, Services: []api.ServiceSpec{next},
+		Description: fmt.Sprintf("fetches %s for the upgrade of %s", next.Image, name),
+		Options:     api.BuildOptions{Upgrades: name},
+	}
+	begin := state.BeginUpgrade{Key: key, Build: build, Suffix: req.ids.Suffix()}
+	if _, err := s.propose(ctx, req, "upgrade", begin); err != nil {
+		return nil, err
+	}
+	return recordOf(s.cfg.Store.View(), key)
+}
+
+// readDatabase returns a view, an app, and a resource of it that has its data in the rack, if these have records.
+func (s *Server) readDatabase(ctx context.Context, app, name string) (*state.View, *api.App, *api.ServiceSpec, error) {
+	v, a, err := s.readApp(ctx, app)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	if _, held := v.Managed(a, v.TargetRelease(a), api.ResourceName(name)); held {
+		return nil, nil, nil, api.Errorf(api.CodeInvalid, "resource %s is at AWS; this is for those in the rack", name)
+	}
+	if spec, ok := v.Spec(v.TargetRelease(a), api.ResourceName(name).Service()); ok && len(spec.Volumes) == 0 {
+		return nil, nil, nil, api.Errorf(api.CodeInvalid,
+			"resource %s has neither data nor a password; to change it, change the manifest and deploy", name)
+	}
+	spec, err := backupResource(v, a, name)
+	return v, a, spec, cmp.Or(needGenerations(v), err)
+}
+
+// recordOf returns the record of the volume of a resource, as callers get it.
+func recordOf(v *state.View, k api.ServiceKey) (*api.VolumeRecord, error) {
+	for _, r := range v.VolumesOf(k) {
+		return findVolume(v, k.App, r.ID)
+	}
+	return nil, api.NotFoundSee("data of resource", string(k.Service.Resource()), nil,
+		"slipway resources -a "+string(k.App))
+}
+
+// imageName returns the name of the image that runs for a resource.
+func imageName(v *state.View, app api.AppName, spec *api.ServiceSpec) string {
+	if runs := v.Upgraded(app, spec); runs != nil {
+		return runs.Image
+	}
+	return spec.Image
+}
+
+// checkPaused refuses a session with a database whose data are being copied, because what it wrote would be lost.
+func checkPaused(v *state.View, p *api.Process) error {
+	for _, r := range v.RecordedVolumes(p.Key()) {
+		if r.Isolated() && p.Kind == api.KindService {
+			return api.Errorf(api.CodeConflict, "the data of %s are being copied to %s; wait for that: slipway volumes -a %s",
+				r.Name(), r.Restore.Upgrade.To.Image, r.App)
+		}
+	}
+	return nil
+}
+
+// upgradeNotes says which resources of a release run another version than it names.
+func upgradeNotes(v *state.View, r *api.Release) (notes []string) {
+	for i := range r.Services {
+		spec := &r.Services[i]
+		if runs := v.Upgraded(r.App, spec); runs != nil && runs.Image != spec.Image {
+			notes = append(notes, fmt.Sprintf("resource %s keeps running %s, which its data need; the manifest says %s: change it",
+				spec.Name.Resource(), runs.Image, spec.Image))
+		}
+	}
+	return notes
+}
+
+// finishFetch ends the build that has fetched the image of an upgrade.
+func (s *Server) finishFetch(ctx context.Context, b *api.Build, images map[api.ServiceName]api.Image) error {
+	end := state.EndBuild{Build: b.ID, Images: images}
+	if slices.ContainsFunc(b.Services, func(spec api.ServiceSpec) bool { return images[spec.Name].Digest == "" }) {
+		end.Failure = "the builder reported no image"
+	}
+	return s.endBuild(ctx, b, "fetched", end)
+}

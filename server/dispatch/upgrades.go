@@ -1,0 +1,35 @@
+package dispatch
+
+import (
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// withVersion gives a process of a resource the image that its data need, if an upgrade has changed that.
+func withVersion(v *state.View, p *api.Process, a *api.Assignment) error {
+	if a.Spec.Resource == "" {
+		return nil
+	}
+	version := v.VersionOf(p)
+	build, ok := v.Build(version.Build)
+	if !ok {
+		return api.NotFound("build", string(version.Build), nil)
+	}
+	a.Spec.Image, a.Image = version.Image, build.Images[p.Service]
+	return nil
+}
+
+// isolate keeps clients away from the two servers of an upgrade. The old one fails its health check for that time, so
+// it is not ready, and neither consoles nor proxies are led to it.
+func isolate(v *state.View, p *api.Process, a *api.Assignment) {
+	if a.Spec.Resource == "" {
+		return
+	}
+	for _, r := range v.RecordedVolumes(p.Key()) {
+		fills := r.Restoring() && r.Restore.Upgrade != nil && r.Restore.Process == p.ID
+		if fills || r.Isolated() && p.Kind == api.KindService {
+			a.Command = manifest.Isolated(a.Spec.Resource, a.Command)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+package troubles
+
+import (
+	"time"
+
+	"slipway/api"
+)
+
+// passwordPatience is how long the change of a password may take.
+const passwordPatience = 15 * time.Minute
+
+// passwords finds the resources of an app whose old password still works long after a change.
+func (s *search) passwords(a *api.App) {
+	for r := range s.v.Passwords() {
+		if p := r.Password; r.App == a.Name && !p.Phase.Ended() && s.Now.Sub(p.Began) > passwordPatience {
+			s.add(api.Trouble{
+				Kind: api.TroubleDatabase, App: a.Name, Object: r.Name() + "/password", State: "waiting", Since: p.Began,
+				Summary: "the old password of " + r.Name() + " still works", Evidence: []string{"its change " + p.Message},
+				Next: []string{command(a.Name, "resources", "password", r.Name())},
+				Advice: "With --finish, the old password ends now, also for the processes that have it. " +
+					"With --undo, they keep it.",
+			})
+		}
+	}
+}
+
+// blameUpgrade adds to the trouble of a database that an upgrade keeps its clients away.
+func (s *search) blameUpgrade(t *api.Trouble, k api.ServiceKey) {
+	for _, r := range s.v.RecordedVolumes(k) {
+		if r.Isolated() {
+			t.Evidence = []string{"it accepts no connections while its data are copied to " + r.Restore.Upgrade.To.Image}
+			t.Next = []string{command(k.App, "volumes")}
+			t.Advice = "To give up the upgrade, type: " + command(k.App, "ps", "stop", string(r.Restore.Process))
+		}
+	}
+}
