@@ -10,7 +10,7 @@ LDFLAGS  = -s -w -X main.version=$(VERSION)
 export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
-.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries failover data vm engine arm64 mutants generate reference fmt deb release audit
+.PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak edge ramp init real recoveries failover data quotas vm engine arm64 mutants generate reference fmt deb release audit
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/install.md)
@@ -209,6 +209,11 @@ data: node
 ## failover: Postgres with standbys under 200 faults, and through drains, moves and a forced failover
 failover: node
 	$(GO) test -count=1 -timeout 120m -parallel 6 -v ./e2e/failover -args -faults 200 -racks 5 -all
+
+## quotas: storage as a limit on ext4 and XFS, in a small virtual machine; a minute
+quotas:
+	@scripts/install.sh qemu-system-x86_64 mkfs.ext4 mkfs.xfs cpio busybox
+	GO='$(GO)' scripts/quotas.sh
 
 ## mutants: realistic bugs, each of which the simulator or a property has to find
 mutants:

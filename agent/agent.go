@@ -165,6 +165,7 @@ func New(cfg Config) (*Agent, error) {
 	a := &Agent{
 		cfg: cfg, id: id, store: s, now: cfg.Now, log: cfg.Log,
 		engine: containers.New(containers.Config{
+			Log: cfg.Log,
 			Dir: cfg.Dir, Runtime: cfg.Runtime, Networks: cfg.Networks, Logs: cfg.Logs, Privileged: cfg.Privileged,
 			Devices:     cfg.Node.Devices,
 			DeviceNodes: func(instance string) []string { return fingerprint.DeviceNodes("/", instance) },
@@ -321,6 +322,7 @@ func (a *Agent) spawn(ctx context.Context, as api.Assignment, l Local) {
 		id: as.Process, engine: a.engine, observe: a.cfg.Observer, build: a.cfg.Builder,
 		save: a.store.save, report: a.report, recordAction: a.metrics.recordAction, log: a.log, now: a.now,
 		updates: make(chan assignmentUpdate, 1), exits: make(chan Exit, 1), stopReasons: make(chan string, 1),
+		kills: make(chan time.Time, 1),
 	}
 	a.mu.Lock()
 	a.supervisors[as.Process], a.assigned[as.Process] = s, as
@@ -356,11 +358,31 @@ func (a *Agent) follow(ctx context.Context, events <-chan runtime.Event) {
 		switch e.Kind {
 		case runtime.EventExit:
 			a.exited(e.ID, Exit{Code: e.ExitCode, At: e.At, OOM: e.OOM, PeakMemory: e.PeakMemory})
+		case runtime.EventOOM:
+			a.partKilled(e.ID, e.At)
 		case runtime.EventGap:
 			a.findMissedExits(ctx)
 		}
 	}
 }
+
+// partKilled tells the supervisor of a process that the kernel has killed something in it. If that was the main
+// process, its exit comes first, and says it all.
+func (a *Agent) partKilled(id api.ProcessID, at time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if s := a.supervisors[id]; s != nil {
+		time.AfterFunc(exitFollows, func() {
+			select {
+			case s.kills <- at:
+			default: // it has not taken the one before
+			}
+		})
+	}
+}
+
+// exitFollows is how soon the engine reports the exit of a main process that was killed.
+const exitFollows = time.Second
 
 func (a *Agent) exited(id api.ProcessID, e Exit) {
 	a.mu.Lock()

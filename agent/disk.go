@@ -155,7 +155,7 @@ func worstWriter(d *api.Disk, all []writer) (worst api.ProcessID, why string) {
 		"write less, or reserve the space with emptyDir.sizeLimit", d.Level, why)
 }
 
-// watchVolumes finds the volumes that take more than their services reserve, until ctx ends.
+// watchVolumes finds the volumes that take most of their storage, or more, until ctx ends.
 func (a *Agent) watchVolumes(ctx context.Context) {
 	found := map[api.ServiceKey]api.OversizedVolume{} // Since is when it was last measured
 	for wait := 2 * diskEvery; ; {
@@ -171,7 +171,7 @@ func (a *Agent) watchVolumes(ctx context.Context) {
 		maps.Copy(found, a.measureVolumes(ctx))
 		over := []api.OversizedVolume{}
 		for _, v := range found {
-			if v.Since = (time.Time{}); v.Reserved > 0 && v.Size > v.Reserved {
+			if v.Since = (time.Time{}); v.State() != "" {
 				over = append(over, v)
 			}
 		}
@@ -185,23 +185,21 @@ func (a *Agent) watchVolumes(ctx context.Context) {
 	}
 }
 
-// measureVolumes returns the size of each database, and what it reserves. It does not read those that reserve nothing.
-// Other services can reserve space only for files that end with them.
+// measureVolumes returns the fullest volume of each service, with its storage.
 func (a *Agent) measureVolumes(ctx context.Context) map[api.ServiceKey]api.OversizedVolume {
 	out := map[api.ServiceKey]api.OversizedVolume{}
 	for _, as := range a.Assignments() {
-		if as.Kind != api.KindService || as.Spec.Resource == "" {
+		key := api.ServiceKey{App: as.App, Service: as.Service}
+		known, seen := out[key]
+		if as.Kind != api.KindService || !as.Spec.Pinned() && !as.Spec.Agent || seen && !as.Spec.Stateful() {
 			continue
 		}
-		v := api.OversizedVolume{App: as.App, Service: as.Service, Reserved: as.Ask.Disk, Since: a.now()}
-		if v.Reserved > 0 {
-			var err error
-			if v.Size, err = a.engine.VolumeUsage(ctx, &as); err != nil {
-				a.log.Warn("volumes not measured", "process", as.Process, "err", err)
-				continue
-			}
+		v, err := a.engine.VolumeUsage(ctx, &as)
+		if err != nil {
+			a.log.Warn("volumes not measured", "process", as.Process, "err", err)
+		} else if v.Since = a.now(); v.Size >= known.Size {
+			out[key] = v
 		}
-		out[api.ServiceKey{App: as.App, Service: as.Service}] = v
 	}
 	return out
 }

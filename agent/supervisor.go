@@ -3,8 +3,10 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"reflect"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -84,6 +86,7 @@ type supervisor struct {
 	updates     chan assignmentUpdate // newest assignment; capacity 1, older ones are replaced
 	exits       chan Exit             // from the engine; capacity 1, a process ends once
 	stopReasons chan string
+	kills       chan time.Time // when the kernel killed a part of the process; capacity 1
 }
 
 // assignmentUpdate is the assignment of the process in the newest set.
@@ -161,6 +164,8 @@ func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) {
 			if f.local.StopReason == "" {
 				f.local.StopReason = reason
 			}
+		case at := <-s.kills:
+			f.local = s.recordKill(f.want, f.local, at)
 		case found := <-f.healthUpdates:
 			f.local = s.recordHealth(ctx, f.want, f.local, found)
 		case r := <-f.results:
@@ -444,11 +449,12 @@ func (s *supervisor) recordHealth(ctx context.Context, a *api.Assignment, l Loca
 		}
 		l.Status.Healthy = s.now()
 	}
-	l.Status.Message = ""
+	l.Status.Message = l.Status.Killed()
 	if f.Probe != nil && f.Health != api.HealthHealthy {
 		ev := s.observe.Evidence(ctx, a, false)
 		l.Status.Sockets, l.Status.Lines = api.TextsOf(ev.Sockets), api.TextsOf(ev.Lines)
-		l.Status.Message = f.Probe.Kind + " check fails: " + f.Probe.Target + ": " + f.Probe.Error
+		l.Status.Message = strings.TrimPrefix(
+			l.Status.Message+"; "+f.Probe.Kind+" check fails: "+f.Probe.Target+": "+f.Probe.Error, "; ")
 	} else {
 		l.Status.Sockets, l.Status.Lines = api.Texts{}, api.Texts{}
 	}
@@ -481,4 +487,16 @@ func exitedContainer(a *api.Assignment, l Local) *api.Assignment {
 	as := *a
 	as.Process = containers.InitOf(a.Process)
 	return &as
+}
+
+// recordKill notes that the kernel has killed a part of a process that runs on. It says so until the process ends.
+func (s *supervisor) recordKill(a *api.Assignment, l Local, at time.Time) Local {
+	if l.Exit != nil || l.Status.State != api.StateRunning {
+		return l
+	}
+	killed := fmt.Sprintf("%s, last at %s UTC: raise %s", api.PartKilled, at.UTC().Format(time.DateTime), memoryKey(a))
+	health := strings.TrimPrefix(strings.TrimPrefix(l.Status.Message, l.Status.Killed()), "; ")
+	l.Status.Message = strings.TrimSuffix(killed+"; "+health, "; ")
+	s.observe.Note(s.id, killed)
+	return l
 }

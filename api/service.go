@@ -246,7 +246,7 @@ type Volume struct {
 	Path string `json:"path"`
 	// ReadOnly volumes cannot be written to. Volumes with Host are always read-only.
 	ReadOnly bool `json:"read_only,omitempty"`
-	// Memory volumes start empty and live in memory. Size limits them.
+	// Memory volumes start empty and live in memory. Size limits them; of a volume that is kept, it is the storage.
 	Memory bool  `json:"memory,omitempty"`
 	Size   Bytes `json:"size,omitempty"`
 	// PerCopy gives each slot its own directory, which a replacement in that slot gets again.

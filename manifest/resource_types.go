@@ -41,7 +41,7 @@ func Types() (all []Type) {
 			t.Options = append(t.Options,
 				Option{"backups", strconv.Itoa(api.BackupsDefault), "how many backups to keep; 0 for none"},
 				Option{"schedule", "", "when backups begin, as five fields of cron in UTC; by default once a night"},
-				Option{"storage", "", "disk space to reserve for the data, in GB"})
+				Option{"storage", "", "disk space for the data, in GB; a limit where the node has quotas"})
 		}
 		if hasHistory(name) {
 			t.Options = append(t.Options,

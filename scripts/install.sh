@@ -13,6 +13,7 @@ package() {
 	qemu-system-x86_64) echo qemu-system-x86 ;;
 	qemu-aarch64-static) echo qemu-user-static ;;
 	qemu-img) echo qemu-utils ;;
+	mkfs.xfs) echo xfsprogs ;;
 	mkfs.ext4) echo e2fsprogs ;;
 	ssh) echo openssh-client ;;
 	rsyslogd) echo rsyslog ;;

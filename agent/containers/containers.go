@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,6 +52,7 @@ type Config struct {
 	DeviceNodes func(instance string) []string
 	// Privileged allows privileged containers and added capabilities. The operator of the pool decides.
 	Privileged bool
+	Log        *slog.Logger // may be nil
 }
 
 // Engine executes what the supervisors decide, with a container runtime, networks and volumes.
@@ -126,6 +128,9 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 	}
 	if err != nil {
 		return "", fmt.Errorf("create container of process %s: %w", a.Process, err)
+	}
+	if err := c.limitVolumes(ctx, a); err != nil && c.Log != nil { // it is better to run without a limit
+		c.Log.Warn("storage is not a limit", "process", a.Process, "err", err)
 	}
 	return addr, nil
 }

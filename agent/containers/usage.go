@@ -5,21 +5,27 @@ import (
 	"path/filepath"
 
 	"slipway/api"
+	"slipway/internal/quota"
 )
 
-// VolumeUsage returns the disk space that the volumes of a process take.
-func (c *Engine) VolumeUsage(ctx context.Context, a *api.Assignment) (total api.Bytes, err error) {
+// VolumeUsage returns the volume of a process that takes the largest part of its storage. It does not read those that
+// have none.
+func (c *Engine) VolumeUsage(ctx context.Context, a *api.Assignment) (api.OversizedVolume, error) {
+	fullest, most := api.OversizedVolume{App: a.App, Service: a.Service}, -1.0
 	for _, v := range a.Spec.Volumes {
-		if !v.Kept() {
+		storage, dir := storageOf(a, v), c.pathOf(a, v)
+		if storage == 0 {
 			continue
 		}
-		size, err := diskUsage(ctx, c.pathOf(a, v))
+		size, err := diskUsage(ctx, dir)
 		if err != nil {
-			return 0, err
+			return fullest, err
 		}
-		total += size
+		if part := float64(size) / float64(storage); part > most {
+			most, fullest.Size, fullest.Reserved, fullest.Limited = part, size, storage, quota.Limit(dir) == storage
+		}
 	}
-	return total, nil
+	return fullest, nil
 }
 
 // ScratchUsage returns the disk space that the private directories of a process take.

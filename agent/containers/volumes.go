@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/internal/quota"
 )
 
 // Volumes measures the volumes of an app, or of the owner of volumes that it shares. They are in SERVICE/NAME.
@@ -25,7 +26,7 @@ func (c *Engine) Volumes(ctx context.Context, app string) ([]api.VolumeInfo, err
 			continue
 		}
 		v := api.VolumeInfo{Service: api.ServiceName(filepath.Base(filepath.Dir(path))), Name: filepath.Base(path),
-			Created: createdAt(path)}
+			Created: createdAt(path), Limit: quota.Limit(path)}
 		if v.Size, err = diskUsage(ctx, path); err != nil {
 			v.Size, v.Problem = 0, "not measured: "+err.Error()
 		}

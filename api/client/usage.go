@@ -34,7 +34,7 @@ func (c *Client) Usage(ctx context.Context, app api.AppName, r api.ResourceInfo)
 	}
 	for _, v := range volumes {
 		if v.Service == r.Service {
-			u.Disk += v.Size
+			u.Disk, u.DiskLimit = u.Disk+v.Size, v.Limit
 			u.Problem = v.Problem
 		}
 	}

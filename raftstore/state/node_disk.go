@@ -59,7 +59,7 @@ func (r ReportDisk) Apply(n *api.Node, at time.Time) (events []api.Event) {
 		v.Since = at
 		events = append(events, api.Event{
 			Type: "volume." + v.State(), App: v.App, Object: api.ServiceKey{App: v.App, Service: v.Service}.String(),
-			Message: fmt.Sprintf("its data take %s on node %s, and it reserves %s", v.Size, n.Name, v.Reserved),
+			Message: fmt.Sprintf("its data take %s on node %s, and its storage is %s", v.Size, n.Name, v.Reserved),
 		})
 	}
 	n.Disk = &d

@@ -28,13 +28,13 @@ func (s *search) disks() {
 	}
 }
 
-// oversized is a database that takes more than its storage, and its node.
+// oversized is a service that takes most of its storage or more, and its node.
 type oversized struct {
 	api.OversizedVolume
 	node *api.Node
 }
 
-// oversizedVolumes finds the databases of an app that take more than their storage.
+// oversizedVolumes finds the services of an app that take most of their storage, or more.
 func (s *search) oversizedVolumes(a *api.App) {
 	if s.oversized == nil {
 		s.oversized = map[api.AppName][]oversized{}
@@ -49,19 +49,33 @@ func (s *search) oversizedVolumes(a *api.App) {
 	}
 	told := map[api.ServiceName]bool{} // after a restore on another node, both may report it for a while
 	for _, v := range s.oversized[a.Name] {
-		if _, exists := s.v.Spec(a.Release, v.Service); !exists || told[v.Service] {
-			continue
+		if spec, exists := s.v.Spec(a.Release, v.Service); exists && !told[v.Service] {
+			told[v.Service] = true
+			s.add(storageTrouble(spec, v))
 		}
-		told[v.Service] = true
-		name := string(v.Service.Resource())
-		s.add(api.Trouble{
-			Kind: api.TroubleDisk, App: a.Name, Object: name, State: "oversized", Since: v.Since,
-			Summary:  name + " takes more than its storage",
-			Evidence: []string{fmt.Sprintf("it takes %s on node %s, and reserves %s", v.Size, nodeName(v.node), v.Reserved)},
-			Next:     []string{command(a.Name, "resources", "info", name)},
-			Advice:   "Raise its option storage, so that the rack keeps that much of the disk for it, or delete data.",
-		})
 	}
+}
+
+func storageTrouble(spec *api.ServiceSpec, v oversized) api.Trouble {
+	name, next := string(v.Service), command("", "apps", "volumes", string(v.App))
+	if spec.Resource != "" {
+		name = string(v.Service.Resource())
+		next = command(v.App, "resources", "info", name)
+	}
+	t := api.Trouble{
+		Kind: api.TroubleDisk, App: v.App, Object: name, State: v.State(), Since: v.Since, Urgent: v.State() == "full",
+		Summary: name + map[string]string{
+			"filling": " has filled most of its storage", "full": " has filled its storage",
+			"oversized": " takes more than its storage",
+		}[v.State()],
+		Evidence: []string{fmt.Sprintf("it takes %s on node %s, and its storage is %s", v.Size, nodeName(v.node), v.Reserved)},
+		Next:     []string{next},
+		Advice:   "Raise its storage in the manifest and deploy, or delete data.",
+	}
+	if v.Limited {
+		t.Evidence = append(t.Evidence, "that is a limit: writes beyond it fail")
+	}
+	return t
 }
 
 // blameDisk adds to the trouble of a service that the disk is full on which a copy has failed. p may be nil.

@@ -41,7 +41,13 @@ func TestDatabaseTakesMoreThanItsStorage(t *testing.T) {
 	over := api.OversizedVolume{App: "shop", Service: "resource-db", Size: 2 * api.GiB, Reserved: api.GiB}
 	gone := api.OversizedVolume{App: "shop", Service: "resource-old", Size: 2 * api.GiB, Reserved: api.GiB}
 	r.apply(reportDisk(api.DiskFine, 5*api.GiB, over, gone))
-	r.says(r.want("disk/shop/db oversized")[0], "it takes 2 GiB on node n1, and reserves 1 GiB", "slipway resources info db -a shop")
+	r.says(r.want("disk/shop/db oversized")[0], "it takes 2 GiB on node n1, and its storage is 1 GiB", "slipway resources info db -a shop")
+	over.Size, over.Limited = 850*api.MiB, true
+	r.apply(reportDisk(api.DiskFine, 5*api.GiB, over))
+	r.says(r.want("disk/shop/db filling")[0], "that is a limit")
+	over.Size = api.GiB
+	r.apply(reportDisk(api.DiskFine, 5*api.GiB, over))
+	r.says(r.want("disk/shop/db full")[0], "has filled its storage")
 	r.apply(reportDisk(api.DiskFine, 5*api.GiB))
 	r.want()
 }

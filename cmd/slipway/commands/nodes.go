@@ -144,14 +144,14 @@ func diskPercent(n api.Node) string {
 	return fmt.Sprintf("%d%%", n.Disk.Percent())
 }
 
-// diskUse describes the disk of a node, with a line for each volume that takes more than it reserves.
+// diskUse describes the disk of a node, with a line for each volume that takes most of its storage, or more.
 func diskUse(n api.Node) string {
 	if n.Disk == nil {
 		return ""
 	}
 	text := fmt.Sprintf("%s (%s)", n.Disk, n.Disk.Path)
 	for _, v := range n.Disk.Oversized {
-		text += fmt.Sprintf("\n%s of %s takes %s, and reserves %s", v.Service, v.App, v.Size, v.Reserved)
+		text += fmt.Sprintf("\n%s of %s takes %s, and has a storage of %s", v.Service, v.App, v.Size, v.Reserved)
 	}
 	return text
 }

@@ -50,6 +50,13 @@ func (out *findings) directory(o *checkOptions, d *dirFacts) {
 	default:
 		out.ok("space", d.path, "%s of %s free", d.free, d.total)
 	}
+	switch {
+	case !o.role.hasNode():
+	case d.quotas:
+		out.ok("storage", d.path, "is a limit: the file system has project quotas")
+	default:
+		out.ok("storage", d.path, "is only a warning; a limit needs ext4 or xfs, mounted with prjquota")
+	}
 	out.sync(o, d)
 }
 

@@ -57,6 +57,7 @@ type dirFacts struct {
 	existing   string // the directory itself, or its nearest existing parent
 	err        string // why it could not be tested
 	filesystem string
+	quotas     bool // it enforces project quotas
 	total      api.Bytes
 	free       api.Bytes
 	inodes     uint64 // free; 0, like inodesAll, if the file system has no limit

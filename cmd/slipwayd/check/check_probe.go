@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/internal/quota"
 )
 
 // probeRules use the same nftables features as the rules of a node's network.
@@ -154,7 +155,7 @@ func inspectDir(dir string) dirFacts {
 		block := api.Bytes(fs.Bsize)
 		d.total, d.free = api.Bytes(fs.Blocks)*block, api.Bytes(fs.Bavail)*block
 		d.inodes, d.inodesAll = fs.Ffree, fs.Files
-		d.filesystem = filesystemName(fs.Type)
+		d.filesystem, d.quotas = filesystemName(fs.Type), quota.Enforced(d.existing)
 		d.syncs, err = timeSyncs(d.existing)
 	}
 	if err != nil {

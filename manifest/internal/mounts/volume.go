@@ -56,6 +56,22 @@ func (l *Loader) Volumes(spec *api.ServiceSpec, n *tree.Node) {
 		l.perCopy(spec, stateful)
 	}
 	l.backups(spec, n.Get("backups"))
+	if storage := n.Get("storage"); storage != nil {
+		l.storage(spec, storage)
+	}
+}
+
+// storage gives each volume that is kept a size.
+func (l *Loader) storage(spec *api.ServiceSpec, n *tree.Node) {
+	kept := false
+	for i := range spec.Volumes {
+		if v := &spec.Volumes[i]; v.Kept() {
+			v.Size, kept = api.Bytes(n.Number(0))*api.GiB, true
+		}
+	}
+	if !kept {
+		l.Warn(n, "service %s has storage and no volumes", spec.Name).Hint("name some under volumes")
+	}
 }
 
 // backups reads how many backups of the volumes are kept.
