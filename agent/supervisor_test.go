@@ -149,6 +149,7 @@ func withSupervisorFrom(t *testing.T, l *stubEngine, known Local, test func(s *s
 				last = st
 			},
 			updates: make(chan assignmentUpdate, 1), exits: make(chan Exit, 1), stopReasons: make(chan string, 1),
+			kills: make(chan time.Time, 1),
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
@@ -165,6 +166,25 @@ func withSupervisorFrom(t *testing.T, l *stubEngine, known Local, test func(s *s
 		})
 		cancel()
 		<-done
+	})
+}
+
+// TestAPartIsKilled: the process stays healthy, and says so until it ends.
+func TestAPartIsKilled(t *testing.T) {
+	l := &stubEngine{finding: HealthStatus{Health: api.HealthHealthy}}
+	withSupervisor(t, l, func(s *supervisor, status func() api.ProcessStatus) {
+		for _, day := range []int{1, 2} {
+			at := time.Date(2026, 3, day, 9, 0, 0, 0, time.UTC)
+			s.kills <- at
+			want := api.PartKilled + ", last at " + at.Format(time.DateTime) + " UTC: raise scale.memory"
+			if st := status(); st.Killed() != want || st.Message != want || st.Health != api.HealthHealthy {
+				t.Errorf("after a kill: %+v", st)
+			}
+		}
+		s.exits <- Exit{At: time.Now()}
+		if st := status(); st.Killed() != "" {
+			t.Errorf("after its end: %+v", st)
+		}
 	})
 }
 

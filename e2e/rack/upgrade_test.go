@@ -278,3 +278,20 @@ func TestUpgradeOfMySQL(t *testing.T) {
 	w.isLockedOut(old)
 	w.Must("apps", "delete", w.app, "--yes")
 }
+
+// TestAKilledBackend: the database runs on, and the rack says what happened.
+func TestAKilledBackend(t *testing.T) {
+	r := startWithConda(t)
+	r.BaseImages("postgres")
+	w := r.writers(postgresEngine, "killed-backend")
+	server := w.server()
+	if said, code := w.try("SELECT length(repeat('x', 900000000))"); code == 0 {
+		t.Fatalf("900 MB fit into 128: %s", said)
+	}
+	w.info(w.app, "database", api.PartKilled, "raise the option mem")
+	contains(t, "events", w.Must("events", "--last", "20", "-a", w.app), "process.oom")
+	if w.server() != server {
+		t.Error("the database was replaced")
+	}
+	w.Must("apps", "delete", w.app, "--yes")
+}

@@ -149,6 +149,9 @@ func (c *change) promote(r *api.VolumeRecord, p *api.Process) {
 
 // NoFailover returns why a failover might lose commits now; "" if it would not.
 func (v *View) NoFailover(r *api.VolumeRecord) string {
+	if r.Isolated() { // if its primary is lost, the upgrade fails first
+		return "it is being upgraded"
+	}
 	switch x := r.Replication; {
 	case x == nil || len(r.Standbys) == 0:
 		return "it has no standby"

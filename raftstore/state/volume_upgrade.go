@@ -139,6 +139,9 @@ func (c *change) pauseDatabase(cmd PauseDatabase) *api.Error {
 	if r.Restore.Upgrade == nil {
 		return api.Errorf(api.CodeConflict, "generation %d of %s is not for an upgrade", cmd.Generation, r.Name())
 	}
+	if r.Switching() {
+		return api.Errorf(api.CodeConflict, "a standby of %s takes over just now; try again", r.Name())
+	}
 	up := *r.Restore.Upgrade
 	up.Paused, up.Source = c.at, r.Current.Number
 	r.Restore.Upgrade = &up
