@@ -110,7 +110,6 @@ func (s *Server) term(ctx context.Context) error {
 			Store: s.store, Agents: tunnels{s}, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log,
 		})
 	})
-	group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 	group.Go(func() error {
 		return certificates.RotateTickets(ctx,
 			certificates.TicketConfig{Store: s.store, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})

@@ -1033,6 +1033,152 @@ func (x *RestoreVolumeRequest) GetRequestId() string {
 	return ""
 }
 
+// UpgradeResourceRequest has either a version, which is the tag for the present image, or an image.
+type UpgradeResourceRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Resource      string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
+	Version       string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	Image         string                 `protobuf:"bytes,4,opt,name=image,proto3" json:"image,omitempty"`
+	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpgradeResourceRequest) Reset() {
+	*x = UpgradeResourceRequest{}
+	mi := &file_control_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpgradeResourceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpgradeResourceRequest) ProtoMessage() {}
+
+func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpgradeResourceRequest.ProtoReflect.Descriptor instead.
+func (*UpgradeResourceRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *UpgradeResourceRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *UpgradeResourceRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *UpgradeResourceRequest) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *UpgradeResourceRequest) GetImage() string {
+	if x != nil {
+		return x.Image
+	}
+	return ""
+}
+
+func (x *UpgradeResourceRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+// ChangePasswordRequest begins a change, unless one is in progress.
+type ChangePasswordRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Resource      string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
+	Step          string                 `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"` // for a change in progress: "finish" ends the old password now, "undo" goes back to it
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangePasswordRequest) Reset() {
+	*x = ChangePasswordRequest{}
+	mi := &file_control_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangePasswordRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangePasswordRequest) ProtoMessage() {}
+
+func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangePasswordRequest.ProtoReflect.Descriptor instead.
+func (*ChangePasswordRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ChangePasswordRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *ChangePasswordRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *ChangePasswordRequest) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *ChangePasswordRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type GetBackupStoreRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1041,7 +1187,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1199,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1212,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{17}
+	return file_control_proto_rawDescGZIP(), []int{19}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -1084,7 +1230,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1242,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1255,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{18}
+	return file_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -1163,7 +1309,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1175,7 +1321,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1188,7 +1334,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{19}
+	return file_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -1210,7 +1356,7 @@ type SetRecoveryKeyRequest struct {
 
 func (x *SetRecoveryKeyRequest) Reset() {
 	*x = SetRecoveryKeyRequest{}
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1222,7 +1368,7 @@ func (x *SetRecoveryKeyRequest) String() string {
 func (*SetRecoveryKeyRequest) ProtoMessage() {}
 
 func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1235,7 +1381,7 @@ func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecoveryKeyRequest.ProtoReflect.Descriptor instead.
 func (*SetRecoveryKeyRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{20}
+	return file_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetRecoveryKeyRequest) GetRecipient() string {
@@ -1267,7 +1413,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1425,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1438,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{21}
+	return file_control_proto_rawDescGZIP(), []int{23}
 }
 
 type PutAWSRequest struct {
@@ -1306,7 +1452,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1464,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1477,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{22}
+	return file_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -1364,7 +1510,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1376,7 +1522,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1389,7 +1535,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{23}
+	return file_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -1410,7 +1556,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1568,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1581,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{24}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -1471,7 +1617,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1483,7 +1629,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1496,7 +1642,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{25}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -1538,7 +1684,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1696,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1709,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -1600,7 +1746,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1612,7 +1758,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1625,7 +1771,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -1667,7 +1813,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1679,7 +1825,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1692,7 +1838,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -1730,7 +1876,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1742,7 +1888,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1755,7 +1901,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -1803,7 +1949,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1815,7 +1961,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1828,7 +1974,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -1854,7 +2000,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1866,7 +2012,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1879,7 +2025,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -1899,7 +2045,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1911,7 +2057,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1924,7 +2070,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -1951,7 +2097,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1963,7 +2109,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1976,7 +2122,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -2009,7 +2155,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2021,7 +2167,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2034,7 +2180,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -2102,7 +2248,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2260,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2273,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -2148,7 +2294,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2160,7 +2306,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2173,7 +2319,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -2208,7 +2354,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2366,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2379,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -2269,7 +2415,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2427,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2440,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -2335,7 +2481,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2347,7 +2493,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2360,7 +2506,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -2398,7 +2544,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2410,7 +2556,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2423,7 +2569,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -2499,7 +2645,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2511,7 +2657,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2524,7 +2670,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -2601,7 +2747,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2613,7 +2759,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2626,7 +2772,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -2669,7 +2815,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2681,7 +2827,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2694,7 +2840,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -2800,7 +2946,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2958,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2971,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -2851,7 +2997,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2863,7 +3009,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2876,7 +3022,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -2894,7 +3040,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +3052,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +3065,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 type ListRisksRequest struct {
@@ -2930,7 +3076,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2942,7 +3088,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2955,7 +3101,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 type NodeRequest struct {
@@ -2968,7 +3114,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2980,7 +3126,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2993,7 +3139,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -3026,7 +3172,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3038,7 +3184,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3051,7 +3197,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -3111,7 +3257,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3123,7 +3269,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3136,7 +3282,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 type PlanUpgradeRequest struct {
@@ -3147,7 +3293,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3159,7 +3305,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3172,7 +3318,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 type FinishUpgradeRequest struct {
@@ -3184,7 +3330,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3342,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3355,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -3229,7 +3375,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3241,7 +3387,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3254,7 +3400,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -3279,7 +3425,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3291,7 +3437,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3304,7 +3450,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 type RotateAuthorityRequest struct {
@@ -3319,7 +3465,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3331,7 +3477,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3344,7 +3490,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -3370,7 +3516,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3382,7 +3528,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3395,7 +3541,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -3414,7 +3560,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3426,7 +3572,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3439,7 +3585,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -3457,7 +3603,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3469,7 +3615,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3482,7 +3628,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 type PushImageRequest struct {
@@ -3497,7 +3643,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3509,7 +3655,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3522,7 +3668,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -3547,7 +3693,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3705,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3718,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 type PutCertificateRequest struct {
@@ -3586,7 +3732,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3598,7 +3744,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3611,7 +3757,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -3645,7 +3791,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3657,7 +3803,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3670,7 +3816,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -3699,7 +3845,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3711,7 +3857,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3724,7 +3870,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -3763,7 +3909,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3775,7 +3921,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3788,7 +3934,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -3802,7 +3948,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +3960,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +3973,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -3860,7 +4006,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +4018,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +4031,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -3903,7 +4049,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3915,7 +4061,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3928,7 +4074,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 type PutDNSProviderRequest struct {
@@ -3946,7 +4092,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4104,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4117,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -4019,7 +4165,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4177,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4190,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -4069,7 +4215,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4227,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4240,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 type PutDrainRequest struct {
@@ -4110,7 +4256,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4122,7 +4268,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4135,7 +4281,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -4183,7 +4329,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4195,7 +4341,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4208,7 +4354,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -4233,7 +4379,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4245,7 +4391,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4258,7 +4404,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 type PutRegistryRequest struct {
@@ -4273,7 +4419,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4285,7 +4431,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4298,7 +4444,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -4339,7 +4485,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4351,7 +4497,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4364,7 +4510,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -4389,7 +4535,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4401,7 +4547,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4414,7 +4560,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 type CreateTokenRequest struct {
@@ -4430,7 +4576,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4442,7 +4588,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4455,7 +4601,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -4503,7 +4649,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4515,7 +4661,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4528,7 +4674,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -4555,7 +4701,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4567,7 +4713,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4580,7 +4726,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -4607,7 +4753,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4619,7 +4765,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4632,7 +4778,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -4657,7 +4803,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4669,7 +4815,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4828,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 type OpenConsoleRequest struct {
@@ -4693,7 +4839,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4705,7 +4851,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4718,7 +4864,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 type SignInRequest struct {
@@ -4729,7 +4875,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4741,7 +4887,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4754,7 +4900,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 type SignOutRequest struct {
@@ -4765,7 +4911,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4777,7 +4923,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4790,7 +4936,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 type PassReply struct {
@@ -4803,7 +4949,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4815,7 +4961,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4828,7 +4974,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -4853,7 +4999,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4865,7 +5011,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4878,7 +5024,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 type PutPoolRequest struct {
@@ -4891,7 +5037,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4903,7 +5049,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4916,7 +5062,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -4945,7 +5091,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4957,7 +5103,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4970,7 +5116,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -5022,7 +5168,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5034,7 +5180,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5047,7 +5193,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -5165,7 +5311,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5177,7 +5323,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5190,7 +5336,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -5409,7 +5555,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5421,7 +5567,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5434,7 +5580,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Open) GetKind() string {
@@ -5559,7 +5705,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5571,7 +5717,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5584,7 +5730,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -5610,7 +5756,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5622,7 +5768,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5635,7 +5781,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -5655,7 +5801,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5667,7 +5813,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5680,7 +5826,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Failure) GetCode() string {
@@ -5779,7 +5925,20 @@ const file_control_proto_rawDesc = "" +
 	"\x06backup\x18\x04 \x01(\tR\x06backup\x12\x12\n" +
 	"\x04path\x18\x05 \x01(\tR\x04path\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x06 \x01(\tR\trequestId\"\x17\n" +
+	"request_id\x18\x06 \x01(\tR\trequestId\"\x95\x01\n" +
+	"\x16UpgradeResourceRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\tR\aversion\x12\x14\n" +
+	"\x05image\x18\x04 \x01(\tR\x05image\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"x\n" +
+	"\x15ChangePasswordRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
+	"\x04step\x18\x03 \x01(\tR\x04step\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"\x17\n" +
 	"\x15GetBackupStoreRequest\"\xc0\x01\n" +
 	"\x15PutBackupStoreRequest\x12\x1a\n" +
 	"\bendpoint\x18\x01 \x01(\tR\bendpoint\x12\x16\n" +
@@ -6146,7 +6305,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\x99F\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xb1G\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -6176,7 +6335,9 @@ const file_control_proto_rawDesc = "" +
 	"\tBackUpApp\x12\x1c.slipway.v1.AppBackupRequest\x1a\x14.slipway.v1.Document\x12B\n" +
 	"\x0fDeleteAppBackup\x12\x1c.slipway.v1.AppBackupRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
 	"\n" +
-	"RestoreApp\x12\x1c.slipway.v1.AppBackupRequest\x1a\x15.slipway.v1.Documents\x12A\n" +
+	"RestoreApp\x12\x1c.slipway.v1.AppBackupRequest\x1a\x15.slipway.v1.Documents\x12K\n" +
+	"\x0fUpgradeResource\x12\".slipway.v1.UpgradeResourceRequest\x1a\x14.slipway.v1.Document\x12I\n" +
+	"\x0eChangePassword\x12!.slipway.v1.ChangePasswordRequest\x1a\x14.slipway.v1.Document\x12A\n" +
 	"\vListDeleted\x12\x1b.slipway.v1.ListAppsRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
 	"\vUndeleteApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12<\n" +
 	"\vListDomains\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12=\n" +
@@ -6311,7 +6472,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 103)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -6330,104 +6491,106 @@ var file_control_proto_goTypes = []any{
 	(*RestoreBackupRequest)(nil),              // 14: slipway.v1.RestoreBackupRequest
 	(*VolumeRequest)(nil),                     // 15: slipway.v1.VolumeRequest
 	(*RestoreVolumeRequest)(nil),              // 16: slipway.v1.RestoreVolumeRequest
-	(*GetBackupStoreRequest)(nil),             // 17: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 18: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 19: slipway.v1.RemoveBackupStoreRequest
-	(*SetRecoveryKeyRequest)(nil),             // 20: slipway.v1.SetRecoveryKeyRequest
-	(*GetAWSRequest)(nil),                     // 21: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 22: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 23: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 24: slipway.v1.ServiceRequest
-	(*SetTimerRequest)(nil),                   // 25: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 26: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 27: slipway.v1.CloneAppRequest
-	(*ExpireAppRequest)(nil),                  // 28: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 29: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 30: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 31: slipway.v1.HasSourceReply
-	(*UploadSourceRequest)(nil),               // 32: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 33: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 34: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 35: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 36: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 37: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 38: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 39: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 40: slipway.v1.SetEnvRequest
-	(*ScaleRequest)(nil),                      // 41: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 42: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 43: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 44: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 45: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 46: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 47: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 48: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 49: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 50: slipway.v1.ListServersRequest
-	(*PlanUpgradeRequest)(nil),                // 51: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 52: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 53: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 54: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 55: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 56: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 57: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 58: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 59: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 60: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 61: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 62: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 63: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 64: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 65: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 66: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 67: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 68: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 69: slipway.v1.RemoveDNSProviderRequest
-	(*ListDrainsRequest)(nil),                 // 70: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 71: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 72: slipway.v1.DrainRequest
-	(*ListRegistriesRequest)(nil),             // 73: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 74: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 75: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 76: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 77: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 78: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 79: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 80: slipway.v1.RotateJoinTokenRequest
-	(*GetCallerRequest)(nil),                  // 81: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 82: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 83: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 84: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 85: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 86: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 87: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 88: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 89: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 90: slipway.v1.Frame
-	(*Open)(nil),                              // 91: slipway.v1.Open
-	(*Resize)(nil),                            // 92: slipway.v1.Resize
-	(*Exit)(nil),                              // 93: slipway.v1.Exit
-	(*Failure)(nil),                           // 94: slipway.v1.Failure
-	nil,                                       // 95: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 96: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 97: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 98: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 99: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 100: slipway.v1.RunRequest.EnvEntry
+	(*UpgradeResourceRequest)(nil),            // 17: slipway.v1.UpgradeResourceRequest
+	(*ChangePasswordRequest)(nil),             // 18: slipway.v1.ChangePasswordRequest
+	(*GetBackupStoreRequest)(nil),             // 19: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 20: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 21: slipway.v1.RemoveBackupStoreRequest
+	(*SetRecoveryKeyRequest)(nil),             // 22: slipway.v1.SetRecoveryKeyRequest
+	(*GetAWSRequest)(nil),                     // 23: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 24: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 25: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 26: slipway.v1.ServiceRequest
+	(*SetTimerRequest)(nil),                   // 27: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 28: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 29: slipway.v1.CloneAppRequest
+	(*ExpireAppRequest)(nil),                  // 30: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 31: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 32: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 33: slipway.v1.HasSourceReply
+	(*UploadSourceRequest)(nil),               // 34: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 35: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 36: slipway.v1.CreateBuildRequest
+	(*BuildChunk)(nil),                        // 37: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 38: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 39: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 40: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 41: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 42: slipway.v1.SetEnvRequest
+	(*ScaleRequest)(nil),                      // 43: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 44: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 45: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 46: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 47: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 48: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 49: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 50: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 51: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 52: slipway.v1.ListServersRequest
+	(*PlanUpgradeRequest)(nil),                // 53: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 54: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 55: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 56: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 57: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 58: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 59: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 60: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 61: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 62: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 63: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 64: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 65: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 66: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 67: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 68: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 69: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 70: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 71: slipway.v1.RemoveDNSProviderRequest
+	(*ListDrainsRequest)(nil),                 // 72: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 73: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 74: slipway.v1.DrainRequest
+	(*ListRegistriesRequest)(nil),             // 75: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 76: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 77: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 78: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 79: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 80: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 81: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 82: slipway.v1.RotateJoinTokenRequest
+	(*GetCallerRequest)(nil),                  // 83: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 84: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 85: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 86: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 87: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 88: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 89: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 90: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 91: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 92: slipway.v1.Frame
+	(*Open)(nil),                              // 93: slipway.v1.Open
+	(*Resize)(nil),                            // 94: slipway.v1.Resize
+	(*Exit)(nil),                              // 95: slipway.v1.Exit
+	(*Failure)(nil),                           // 96: slipway.v1.Failure
+	nil,                                       // 97: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 98: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 99: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 100: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 101: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 102: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	95,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	96,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	44,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	45,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	97,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	98,  // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	99,  // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	100, // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	91,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	92,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	93,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	94,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	97,  // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	98,  // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	46,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	47,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	99,  // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	100, // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	101, // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	102, // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	93,  // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	94,  // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	95,  // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	96,  // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 12: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 13: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 14: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -6435,11 +6598,11 @@ var file_control_proto_depIdxs = []int32{
 	7,   // 16: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
 	7,   // 17: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
 	7,   // 18: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	26,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	27,  // 20: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	28,  // 21: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	29,  // 22: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	24,  // 23: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	28,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	29,  // 20: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	30,  // 21: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	31,  // 22: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	26,  // 23: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
 	7,   // 24: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 25: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 26: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
@@ -6455,251 +6618,255 @@ var file_control_proto_depIdxs = []int32{
 	13,  // 36: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
 	13,  // 37: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
 	13,  // 38: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	6,   // 39: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 40: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 41: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 42: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	9,   // 43: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	7,   // 44: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	8,   // 45: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	30,  // 46: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	32,  // 47: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	34,  // 48: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 49: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	11,  // 50: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	11,  // 51: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	36,  // 52: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	37,  // 53: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 54: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	11,  // 55: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	38,  // 56: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	11,  // 57: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	40,  // 58: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	11,  // 59: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	11,  // 60: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	11,  // 61: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 62: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	11,  // 63: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	11,  // 64: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 65: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	41,  // 66: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	24,  // 67: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 68: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	11,  // 69: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	10,  // 70: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 71: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	11,  // 72: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	11,  // 73: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	11,  // 74: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	11,  // 75: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	14,  // 76: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	14,  // 77: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	14,  // 78: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	11,  // 79: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	11,  // 80: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	12,  // 81: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	12,  // 82: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	17,  // 83: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	18,  // 84: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	19,  // 85: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	20,  // 86: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	17,  // 87: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	21,  // 88: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	22,  // 89: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	23,  // 90: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	7,   // 91: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	25,  // 92: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	11,  // 93: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	88,  // 94: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	11,  // 95: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	11,  // 96: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	89,  // 97: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	90,  // 98: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	11,  // 99: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	24,  // 100: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	42,  // 101: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	43,  // 102: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	47,  // 103: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	46,  // 104: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 105: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	48,  // 106: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	48,  // 107: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	49,  // 108: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	48,  // 109: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	86,  // 110: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	87,  // 111: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	50,  // 112: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	53,  // 113: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	51,  // 114: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	52,  // 115: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	54,  // 116: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	55,  // 117: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	56,  // 118: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	58,  // 119: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	59,  // 120: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	73,  // 121: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	74,  // 122: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	75,  // 123: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	60,  // 124: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	61,  // 125: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	62,  // 126: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	62,  // 127: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	63,  // 128: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	64,  // 129: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	65,  // 130: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	66,  // 131: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	67,  // 132: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	68,  // 133: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	69,  // 134: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	70,  // 135: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	71,  // 136: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	72,  // 137: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	72,  // 138: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	76,  // 139: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	77,  // 140: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	79,  // 141: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	80,  // 142: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	81,  // 143: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	82,  // 144: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	83,  // 145: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	84,  // 146: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 147: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 148: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 149: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 150: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 151: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 152: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 153: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 154: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	1,   // 155: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 156: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 157: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 158: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 159: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 160: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 161: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 162: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 163: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 164: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 165: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 166: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 167: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 168: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 169: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 170: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 171: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 172: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 173: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	2,   // 174: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 175: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 176: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 177: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 178: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 179: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 180: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	31,  // 181: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	33,  // 182: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 183: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 184: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 185: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	35,  // 186: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 187: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	90,  // 188: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 189: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 190: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 191: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	39,  // 192: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 193: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 194: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 195: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 196: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 197: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 198: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 199: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 200: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 201: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 202: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 203: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 204: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 205: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 206: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 207: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 208: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 209: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	35,  // 210: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 211: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 212: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 213: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 214: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 215: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 216: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 217: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 218: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 219: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 220: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 221: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 222: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 223: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 224: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 225: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 226: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 227: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 228: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 229: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 230: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 231: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 232: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	90,  // 233: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 234: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 235: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 236: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 237: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 238: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 239: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 240: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 241: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 242: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 243: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 244: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 245: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 246: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 247: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 248: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 249: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 250: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	2,   // 251: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 252: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	57,  // 253: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 254: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 255: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 256: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 257: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 258: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 259: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 260: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 261: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 262: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 263: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 264: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 265: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 266: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 267: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 268: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 269: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	2,   // 270: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 271: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 272: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 273: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	2,   // 274: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	78,  // 275: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 276: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	78,  // 277: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 278: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	85,  // 279: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	85,  // 280: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 281: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	147, // [147:282] is the sub-list for method output_type
-	12,  // [12:147] is the sub-list for method input_type
+	17,  // 39: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	18,  // 40: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	6,   // 41: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 42: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 43: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 44: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	9,   // 45: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	7,   // 46: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	8,   // 47: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	32,  // 48: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	34,  // 49: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	36,  // 50: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 51: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	11,  // 52: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	11,  // 53: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	38,  // 54: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	39,  // 55: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 56: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	11,  // 57: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	40,  // 58: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	11,  // 59: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	42,  // 60: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	11,  // 61: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	11,  // 62: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	11,  // 63: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 64: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	11,  // 65: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	11,  // 66: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 67: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	43,  // 68: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	26,  // 69: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 70: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	11,  // 71: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	10,  // 72: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 73: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	11,  // 74: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	11,  // 75: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	11,  // 76: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	11,  // 77: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	14,  // 78: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	14,  // 79: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	14,  // 80: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	11,  // 81: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	11,  // 82: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	12,  // 83: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	12,  // 84: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	19,  // 85: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	20,  // 86: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	21,  // 87: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	22,  // 88: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	19,  // 89: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	23,  // 90: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	24,  // 91: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	25,  // 92: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	7,   // 93: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	27,  // 94: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	11,  // 95: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	90,  // 96: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	11,  // 97: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	11,  // 98: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	91,  // 99: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	92,  // 100: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	11,  // 101: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	26,  // 102: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	44,  // 103: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	45,  // 104: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	49,  // 105: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	48,  // 106: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 107: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	50,  // 108: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	50,  // 109: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	51,  // 110: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	50,  // 111: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	88,  // 112: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	89,  // 113: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	52,  // 114: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	55,  // 115: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	53,  // 116: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	54,  // 117: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	56,  // 118: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	57,  // 119: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	58,  // 120: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	60,  // 121: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	61,  // 122: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	75,  // 123: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	76,  // 124: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	77,  // 125: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	62,  // 126: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	63,  // 127: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	64,  // 128: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	64,  // 129: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	65,  // 130: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	66,  // 131: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	67,  // 132: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	68,  // 133: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	69,  // 134: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	70,  // 135: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	71,  // 136: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	72,  // 137: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	73,  // 138: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	74,  // 139: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	74,  // 140: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	78,  // 141: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	79,  // 142: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	81,  // 143: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	82,  // 144: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	83,  // 145: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	84,  // 146: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	85,  // 147: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	86,  // 148: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 149: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 150: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 151: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 152: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 153: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 154: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 155: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 156: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	1,   // 157: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 158: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 159: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 160: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 161: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 162: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 163: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 164: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 165: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 166: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 167: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 168: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 169: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 170: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 171: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 172: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 173: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 174: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 175: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 176: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 177: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	2,   // 178: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 179: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 180: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 181: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 182: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 183: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 184: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	33,  // 185: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	35,  // 186: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 187: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 188: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 189: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	37,  // 190: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 191: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	92,  // 192: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 193: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 194: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 195: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	41,  // 196: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 197: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 198: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 199: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 200: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 201: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 202: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 203: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 204: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 205: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 206: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 207: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 208: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 209: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 210: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 211: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 212: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 213: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	37,  // 214: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 215: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 216: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 217: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 218: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 219: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 220: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 221: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 222: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 223: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 224: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 225: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 226: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 227: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 228: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 229: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 230: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 231: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 232: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 233: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 234: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 235: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 236: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	92,  // 237: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 238: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 239: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 240: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 241: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 242: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 243: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 244: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 245: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 246: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 247: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 248: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 249: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 250: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 251: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 252: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 253: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 254: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	2,   // 255: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 256: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	59,  // 257: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 258: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 259: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 260: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 261: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 262: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 263: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 264: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 265: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 266: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 267: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 268: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 269: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 270: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 271: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 272: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 273: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	2,   // 274: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 275: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 276: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 277: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	2,   // 278: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	80,  // 279: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 280: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	80,  // 281: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 282: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	87,  // 283: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	87,  // 284: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 285: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	149, // [149:286] is the sub-list for method output_type
+	12,  // [12:149] is the sub-list for method input_type
 	12,  // [12:12] is the sub-list for extension type_name
 	12,  // [12:12] is the sub-list for extension extendee
 	0,   // [0:12] is the sub-list for field type_name
@@ -6710,16 +6877,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[41].OneofWrappers = []any{}
-	file_control_proto_msgTypes[43].OneofWrappers = []any{
+	file_control_proto_msgTypes[43].OneofWrappers = []any{}
+	file_control_proto_msgTypes[45].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[49].OneofWrappers = []any{}
-	file_control_proto_msgTypes[90].OneofWrappers = []any{
+	file_control_proto_msgTypes[51].OneofWrappers = []any{}
+	file_control_proto_msgTypes[92].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -6739,7 +6906,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   101,
+			NumMessages:   103,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

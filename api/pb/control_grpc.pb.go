@@ -52,6 +52,8 @@ const (
 	Control_BackUpApp_FullMethodName                  = "/slipway.v1.Control/BackUpApp"
 	Control_DeleteAppBackup_FullMethodName            = "/slipway.v1.Control/DeleteAppBackup"
 	Control_RestoreApp_FullMethodName                 = "/slipway.v1.Control/RestoreApp"
+	Control_UpgradeResource_FullMethodName            = "/slipway.v1.Control/UpgradeResource"
+	Control_ChangePassword_FullMethodName             = "/slipway.v1.Control/ChangePassword"
 	Control_ListDeleted_FullMethodName                = "/slipway.v1.Control/ListDeleted"
 	Control_UndeleteApp_FullMethodName                = "/slipway.v1.Control/UndeleteApp"
 	Control_ListDomains_FullMethodName                = "/slipway.v1.Control/ListDomains"
@@ -195,6 +197,8 @@ type ControlClient interface {
 	BackUpApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Document, error)
 	DeleteAppBackup(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Empty, error)
 	RestoreApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Documents, error)
+	UpgradeResource(ctx context.Context, in *UpgradeResourceRequest, opts ...grpc.CallOption) (*Document, error)
+	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDeleted(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
 	UndeleteApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDomains(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -631,6 +635,26 @@ func (c *controlClient) RestoreApp(ctx context.Context, in *AppBackupRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
 	err := c.cc.Invoke(ctx, Control_RestoreApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) UpgradeResource(ctx context.Context, in *UpgradeResourceRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_UpgradeResource_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ChangePassword_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1807,6 +1831,8 @@ type ControlServer interface {
 	BackUpApp(context.Context, *AppBackupRequest) (*Document, error)
 	DeleteAppBackup(context.Context, *AppBackupRequest) (*Empty, error)
 	RestoreApp(context.Context, *AppBackupRequest) (*Documents, error)
+	UpgradeResource(context.Context, *UpgradeResourceRequest) (*Document, error)
+	ChangePassword(context.Context, *ChangePasswordRequest) (*Document, error)
 	ListDeleted(context.Context, *ListAppsRequest) (*Documents, error)
 	UndeleteApp(context.Context, *AppRequest) (*Document, error)
 	ListDomains(context.Context, *AppRequest) (*Documents, error)
@@ -2050,6 +2076,12 @@ func (UnimplementedControlServer) DeleteAppBackup(context.Context, *AppBackupReq
 }
 func (UnimplementedControlServer) RestoreApp(context.Context, *AppBackupRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method RestoreApp not implemented")
+}
+func (UnimplementedControlServer) UpgradeResource(context.Context, *UpgradeResourceRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpgradeResource not implemented")
+}
+func (UnimplementedControlServer) ChangePassword(context.Context, *ChangePasswordRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangePassword not implemented")
 }
 func (UnimplementedControlServer) ListDeleted(context.Context, *ListAppsRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeleted not implemented")
@@ -2871,6 +2903,42 @@ func _Control_RestoreApp_Handler(srv interface{}, ctx context.Context, dec func(
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).RestoreApp(ctx, req.(*AppBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_UpgradeResource_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpgradeResourceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).UpgradeResource(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_UpgradeResource_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).UpgradeResource(ctx, req.(*UpgradeResourceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ChangePassword_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangePasswordRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ChangePassword(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ChangePassword_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ChangePassword(ctx, req.(*ChangePasswordRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -4850,6 +4918,14 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RestoreApp",
 			Handler:    _Control_RestoreApp_Handler,
+		},
+		{
+			MethodName: "UpgradeResource",
+			Handler:    _Control_UpgradeResource_Handler,
+		},
+		{
+			MethodName: "ChangePassword",
+			Handler:    _Control_ChangePassword_Handler,
 		},
 		{
 			MethodName: "ListDeleted",

@@ -126,9 +126,9 @@ func (c *change) nextGeneration(r *api.VolumeRecord, suffix string) api.Generati
 // failed are removed, so that they do not delay the next copy. Those that a move has stopped stay: the routers hold
 // requests for their successor.
 func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
+	c.resetStandbys(r, reason)
 	c.changeVersion(r, &g)
 	old := r.Current
-	c.resetStandbys(r, reason)
 	for _, p := range slices.Collect(c.ProcessesOf(r.Key())) {
 		spec, ok := c.Spec(p.Release, p.Service)
 		switch {

@@ -77,6 +77,14 @@ func activeImages(v *state.View) (all []image) {
 				}
 			}
 		}
+		for _, r := range v.Volumes(a.Name) { // after an upgrade, no release need have the image of a database
+			if r.Version == nil {
+				continue
+			}
+			if b, ok := v.Build(r.Version.Build); ok && b.Images[r.Service].Digest != "" {
+				digests = append(digests, b.Images[r.Service].Digest)
+			}
+		}
 		slices.Sort(digests)
 		for _, d := range slices.Compact(digests) {
 			all = append(all, image{Repository: string(a.Name), Digest: d})
