@@ -43,15 +43,17 @@ func TestOneCopyHasItsVolumeAlone(t *testing.T) {
 
 // TestADrainMovesTheVolumes: each node is drained in turn, and its data and copies arrive on the others (checkData).
 func TestADrainMovesTheVolumes(t *testing.T) {
-	w := NewWorld(7, 3)
-	first(t, w, withVolume(), stateful(2))
-	clear(w.minimum)
-	for _, n := range w.nodes {
-		w.Apply("ann", state.UpdateNode{Node: n.id, Draining: new(true)})
-		w.Run(2 * time.Minute)
-		if converge(t, w, time.Minute); len(w.State.View().VolumesOn(n.id)) > 0 || len(w.broken) > 0 {
-			t.Fatalf("%s still has data: %q\n%s", n.id, w.broken, w.Trace())
+	for _, spec := range []api.ServiceSpec{withVolume(), stateful(2)} {
+		w := NewWorld(7, 3)
+		first(t, w, spec)
+		clear(w.minimum)
+		for _, n := range w.nodes {
+			w.Apply("ann", state.UpdateNode{Node: n.id, Draining: new(true)})
+			w.Run(2 * time.Minute)
+			if converge(t, w, time.Minute); len(w.State.View().VolumesOn(n.id)) > 0 || len(w.broken) > 0 {
+				t.Fatalf("%s still has data of %s: %q\n%s", n.id, spec.Name, w.broken, w.Trace())
+			}
+			w.Apply("ann", state.UpdateNode{Node: n.id, Draining: new(false)})
 		}
-		w.Apply("ann", state.UpdateNode{Node: n.id, Draining: new(false)})
 	}
 }
