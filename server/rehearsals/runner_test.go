@@ -64,10 +64,11 @@ func (s *stage) Propose(_ context.Context, e state.Entry) (state.Result, error) 
 	v := s.State.View()
 	plan, _ := scheduler.Schedule(v, nil, slices.Collect(v.Pending()), scheduler.Input{Now: noon, IDs: api.NewIDs(1)})
 	s.must(state.ApplyPlan{Assign: plan.Assign, Pending: plan.Pending})
-	for _, p := range slices.Collect(s.State.View().ProcessesOn("n1")) {
+	placed := slices.Collect(s.State.View().ProcessesOn("n1"))
+	s.migrated = s.migrated || slices.ContainsFunc(placed, func(p *api.Process) bool { return p.Rehearses() == api.RehearsesHook })
+	for _, p := range placed {
 		status := exited
 		if p.Desired == api.DesiredRun {
-			s.migrated = s.migrated || p.Rehearses() == api.RehearsesHook
 			status = s.plays(p.Rehearses(), s.migrated)
 		}
 		s.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: status}))
