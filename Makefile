@@ -241,7 +241,7 @@ arm64: node
 
 ## bench: figures beside a peer or a floor of the same run, also written to bench.json
 bench: build
-	@scripts/install.sh containerd runc nft ip busybox tini-static haproxy wrk jq chromium rsync
+	@scripts/install.sh containerd runc nft ip busybox tini-static haproxy wrk jq chromium rsync patroni etcd pg_ctlcluster
 	@GO="$(GO)" scripts/bench.sh $(CURDIR)/bench.json
 
 ## generate: the wire, from the .proto files

@@ -22,6 +22,7 @@ part 1-point SLIPWAY_BENCH_POINT ./e2e/rack TestBenchPoint
 part 1-volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
 part 1-scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
 part 1-develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
+part 1-standbys SLIPWAY_BENCH_FAILOVER ./e2e/failover
 part 2-scheduler SLIPWAY_BENCH_SCHEDULER ./scheduler
 part 3-state SLIPWAY_BENCH_STATE ./server
 part 4-sim SLIPWAY_BENCH_SIM ./cmd/slipwayd/sim

@@ -20,6 +20,9 @@ package() {
 	lexgrog) echo man-db ;;
 	dh_bash-completion) echo bash-completion ;;
 	ss) echo iproute2 ;;
+	patroni) echo patroni python3-etcd ;;
+	etcd) echo etcd-server ;;
+	pg_ctlcluster) echo postgresql ;;
 	*) echo "$1" ;;
 	esac
 }

@@ -1,0 +1,82 @@
+package failover
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"slipway/e2e/bench"
+)
+
+const (
+	benchLosses   = 10
+	benchSwitches = 5
+	// pgbenchRun are the arguments of one of pgbenchRuns.
+	pgbenchRun  = "-n -c 4 -T 8"
+	pgbenchRuns = 3
+)
+
+// TestBench measures failovers beside Patroni, and commits beside the same copies set up by hand.
+func TestBench(t *testing.T) {
+	rows := bench.To(t, "SLIPWAY_BENCH_FAILOVER")
+	r := start(t, 3, 3, "mem: 256, durable: true")
+	var losses, switches []float64
+	for range benchLosses {
+		primary, began := r.node(r.whole(3).Current.NodeName), time.Now()
+		r.writes()
+		r.check(primary.PowerOff())
+		r.writes(r.others(primary)...)
+		r.writes(r.others(primary)...) // the first may have been on its way
+		losses = append(losses, pause(r.acks(), began).Seconds())
+		r.check(primary.PowerOn())
+		r.Launch()
+	}
+	for range benchSwitches {
+		r.whole(3)
+		began := time.Now()
+		r.Must("restart", "resource-database", "-a", app)
+		r.writes()
+		switches = append(switches, pause(r.intact(), began).Seconds())
+	}
+	client := r.writerOn(r.whole(3).Standbys[0].NodeName)
+	inRack := func(args string) string {
+		return r.Must("exec", client, "-a", app, "--", "sh", "-c", "pgbench "+args+` "$DATABASE_URL"`)
+	}
+	byHand := newPeers(t).byHand()
+	inRack("-q -i -s 4")
+	byHand("-q -i -s 4")
+	var ours, theirs []float64
+	for range pgbenchRuns {
+		ours, theirs = append(ours, tps(t, inRack(pgbenchRun))), append(theirs, tps(t, byHand(pgbenchRun)))
+	}
+
+	rows.Add("failover_s", slices.Max(losses), "s", "Patroni", newPeers(t).patroni(r.source).Seconds(), fmt.Sprintf(
+		"power loss of the primary's node until the next acknowledged commit; the slowest of %d, median %.1f s; Patroni once, with its defaults",
+		benchLosses, bench.Median(losses)))
+	rows.Add("switch_s", slices.Max(switches), "s", "limit", 2,
+		fmt.Sprintf("longest pause of writers in a restart; the slowest of %d", benchSwitches))
+	rows.Add("durable_tps", bench.Median(ours), "1/s", "the same copies by hand", bench.Median(theirs),
+		"pgbench "+pgbenchRun+" from another host; the rack also archives the WAL")
+}
+
+// writerOn returns the process of the writer on a node.
+func (r *rack) writerOn(node string) string {
+	found := regexp.MustCompile(`(?m)^(p[a-z]+) +writer .* ` + node + `\b`).FindStringSubmatch(r.Must("ps", "-a", app))
+	if found == nil {
+		r.T.Fatalf("%s has no writer", node)
+	}
+	return found[1]
+}
+
+func tps(t *testing.T, out string) float64 {
+	t.Helper()
+	found := regexp.MustCompile(`tps = ([0-9.]+)`).FindStringSubmatch(out)
+	if found == nil {
+		t.Fatalf("pgbench has no result:\n%s", out)
+	}
+	n, _ := strconv.ParseFloat(found[1], 64) // it has only digits
+	return n
+}
