@@ -40,10 +40,10 @@ type rack struct {
 	source string
 }
 
-// start starts a rack, deploys the ledger, and waits for its first rows.
-func start(t *testing.T, servers, nodes int, options string) *rack {
+// start starts a rack, deploys the ledger, and waits for its first rows. data are the directories of its machines.
+func start(t *testing.T, servers, nodes int, options string, data ...string) *rack {
 	t.Helper()
-	r := &rack{Test: rig.Start(t, rig.Config{Servers: servers, Nodes: nodes, Flags: []string{"--debug"}})}
+	r := &rack{Test: rig.Start(t, rig.Config{Servers: servers, Nodes: nodes, Data: data, Flags: []string{"--debug"}})}
 	t.Cleanup(r.explain)
 	r.BaseImages("postgres")
 	r.source = t.TempDir()

@@ -1,8 +1,11 @@
 package failover
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -132,6 +135,9 @@ func TestCopiesLeaveTheirNodes(t *testing.T) {
 	if limit := r.query("SHOW max_connections"); limit != "50" {
 		t.Errorf("max_connections is %s", limit)
 	}
+	if events := r.Must("events", "--last", "300", "-a", app); strings.Contains(events, "standby.cloning") {
+		t.Errorf("a standby was cloned anew:\n%s", events)
+	}
 	r.mentions(r.mustDeploy("mem: 128, copies: 2, settings: max_connections=50"), "commits are on one disk only")
 	r.whole(2)
 	r.mustDeploy("mem: 128, settings: max_connections=50")
@@ -150,15 +156,45 @@ func TestAStandbyThatCannotFollowIsClonedAnew(t *testing.T) {
 	r.check(r.Partition([]int{r.number(primary)}, []int{r.number(behind)}))
 	r.says("status", "database has 2 of 3 copies", "on node "+behind.Name()+" is behind")
 	r.query("CREATE TABLE filler (n int)")
-	for range 30 {
-		r.query("INSERT INTO filler VALUES (1); SELECT pg_switch_wal(); CHECKPOINT")
-	}
+	r.query("DO $$ BEGIN FOR n IN 1..24 LOOP INSERT INTO filler VALUES (n); PERFORM pg_switch_wal(); END LOOP; END $$")
 	r.Await("little WAL on the primary", time.Minute, func() (string, bool) {
 		out := r.query("CHECKPOINT; SELECT sum(size) < 256e6, sum(size) FROM pg_ls_waldir()")
 		return out, strings.HasPrefix(out, "t")
 	})
 	r.check(r.HealAll())
 	r.says("events --last 100", "standby.cloning", "it cannot follow the primary")
+	r.whole(3)
+	r.intact()
+}
+
+// TestTheDiskOfAStandbyFills: commits go on, the rack says why a copy is missing, and it returns when there is room.
+func TestTheDiskOfAStandbyFills(t *testing.T) {
+	long(t)
+	disks := []string{t.TempDir()}
+	for range 3 {
+		disk, err := os.MkdirTemp("", "sld")
+		if err == nil {
+			t.Cleanup(func() { os.Remove(disk) })
+			err = syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=4g")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = syscall.Unmount(disk, syscall.MNT_DETACH) }) // only memory would stay
+		disks = append(disks, disk)
+	}
+	r := start(t, 1, 3, "mem: 128, durable: true", disks...)
+	full := r.node(r.whole(3).Standbys[0].NodeName)
+	var st syscall.Statfs_t
+	r.check(syscall.Statfs(full.Data, &st))
+	filler, err := os.Create(filepath.Join(full.Data, "filler"))
+	r.check(err)
+	r.check(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(st.Bavail)*st.Bsize-8<<20))
+	r.check(filler.Close())
+	r.query("CREATE TABLE large AS SELECT n, repeat('x', 500) FROM generate_series(1, 100000) n")
+	r.says("status", "database has 2 of 3 copies", "the standby on node "+full.Name(), "space")
+	r.writes(r.others(full)...)
+	r.check(os.Remove(filler.Name()))
 	r.whole(3)
 	r.intact()
 }

@@ -96,7 +96,7 @@ func LastWords(p *api.Process) string {
 	lines := p.Observed.Lines.All()
 	for _, line := range slices.Backward(lines) {
 		for _, level := range []string{"PANIC:", "FATAL:", "error:"} {
-			if _, words, found := strings.Cut(line, level); found {
+			if _, words, found := strings.Cut(line, level); found && !strings.Contains(words, "the database system is") {
 				return joinWords(p.Observed.Message, strings.TrimSpace(words))
 			}
 		}

@@ -37,11 +37,11 @@ func Succeeds(v *state.View, r *api.VolumeRecord, s *api.Standby, spec *api.Serv
 	if p, _ := v.StandbyProcess(s); p != nil && p.Live() {
 		freed = p.Ask
 	}
-	return s.Counts() && NoRoom(v, s.Node, spec, freed) == "" && !lowersLimits(v, r)
+	return s.Counts() && NoRoom(v, s.Node, spec, freed) == "" && !LowersLimits(v, r)
 }
 
-// lowersLimits reports whether a standby has shown that the primary must restart first in the present deployment.
-func lowersLimits(v *state.View, r *api.VolumeRecord) bool {
+// LowersLimits reports whether a standby has shown that the primary must restart first in the present deployment.
+func LowersLimits(v *state.View, r *api.VolumeRecord) bool {
 	a, _ := v.App(r.App)
 	d, ok := v.Deployment(a.Deployment)
 	for p := range v.ProcessesOf(r.Key()) {

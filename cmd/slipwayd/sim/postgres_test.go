@@ -270,6 +270,10 @@ func (l *ledger) carryOut(o standbys.Order) (a standbys.Answer) {
 		}
 		a.Obeys, a.Position = slices.Equal(s.sync, o.Sync), standbys.Position(len(s.wal))
 	case o.Kind == standbys.Checkpoint:
+	case o.Kind == standbys.Reach:
+		if from := l.servers[o.Primary.ID]; from == nil || !l.reaches(s.node, from.node) {
+			a.Problem = "no answer"
+		}
 	case o.Revision < s.revision:
 		a.Problem, a.Newer = "it has newer roles", s.revision
 	default:

@@ -36,12 +36,31 @@ func (p *pass) start() state.Command {
 		}
 		switch why := steps.NoRoom(p.v, s.Node, p.spec, api.Amount{}); {
 		case why == "":
-			return state.StartStandby{Database: p.db, Standby: s.Number, Process: p.in.IDs.Process(), Release: p.release}
+			return state.StartStandby{Database: p.db, Standby: s.Number, Process: p.in.IDs.Process(), Release: p.releaseFor(s)}
 		case why != s.Problem:
 			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: why}
 		}
 	}
 	return nil
+}
+
+// releaseFor returns the release with which a standby starts. If Postgres has refused lower limits, that is the one
+// with which it last ran: it must replay the restart of the primary first.
+func (p *pass) releaseFor(s *api.Standby) api.ReleaseID {
+	var ran *api.Process
+	if last, _ := p.v.StandbyProcess(s); last != nil && last.LowersLimits() && !s.Joining() {
+		for q := range p.v.ProcessesOf(p.r.Key()) {
+			_, described := p.v.Spec(q.Release, q.Service)
+			if described && q.Generation == s.Number && !q.Observed.Healthy.IsZero() &&
+				(ran == nil || q.Created.After(ran.Created)) {
+				ran = q
+			}
+		}
+	}
+	if ran == nil {
+		return p.release
+	}
+	return ran.Release
 }
 
 // rest stops the standbys of a database that is not meant to run, after its primary.
@@ -74,7 +93,8 @@ func (p *pass) repair() state.Command {
 				reason = "it could not be rewound"
 			}
 		case up:
-			if c, ok := p.done(q.ID, Follow, p.x.Revision); ok && !p.sends(s.Number) &&
+			_, reaches := p.done(q.ID, Reach, p.x.Revision)
+			if c, ok := p.done(q.ID, Follow, p.x.Revision); ok && reaches && !p.sends(s.Number) &&
 				p.in.Now.Sub(at.moved) > stuckMax && p.in.Now.Sub(c.answered) > stuckMax {
 				reason = "it cannot follow the primary"
 			}
@@ -216,7 +236,7 @@ func (p *pass) inZone(zone string) (count int) {
 
 // renew restarts one standby at a time that the release changes, or that is older than a requested restart.
 func (p *pass) renew() state.Command {
-	if !p.fresh() || p.wanted == 0 {
+	if !p.fresh() || p.wanted == 0 || p.x.Confirmed != p.x.Revision {
 		return nil
 	}
 	var next state.Command
@@ -224,7 +244,7 @@ func (p *pass) renew() state.Command {
 		s := &p.r.Standbys[i]
 		q, up := p.v.StandbyProcess(s)
 		switch {
-		case s.Counts() && (!up || !p.sends(s.Number)):
+		case s.Counts() && (!p.inStep(s) || !p.sends(s.Number)):
 			return nil
 		case next != nil || q == nil || !q.Live() || q.Desired != api.DesiredRun || p.outdated(q) == "":
 		case up && steps.NoRoom(p.v, s.Node, p.spec, q.Ask) == "" && !p.failing():
@@ -234,9 +254,13 @@ func (p *pass) renew() state.Command {
 	return next
 }
 
-// failing reports whether a standby does not get going with the release. Then the others are left alone.
+// failing reports whether a standby does not get going with the release, before the primary has it. Then the standbys
+// are left alone.
 func (p *pass) failing() bool {
 	primary, _ := p.lead()
+	if p.outdated(primary) != "" && steps.LowersLimits(p.v, p.r) {
+		return true
+	}
 	return p.outdated(primary) != "" && slices.ContainsFunc(p.r.Standbys, func(s api.Standby) bool {
 		q, up := p.v.StandbyProcess(&s)
 		return q != nil && !up && s.Failures > 0 && !p.v.SameProcesses(q.Release, primary.Release, q.Service)

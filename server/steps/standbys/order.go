@@ -20,6 +20,8 @@ const (
 	Poll Kind = "poll"
 	// Listen asks a standby whether it streams.
 	Listen Kind = "listen"
+	// Reach asks a standby whether Primary answers it.
+	Reach Kind = "reach"
 	// Checkpoint lets the primary write its buffers, so that it stops quickly.
 	Checkpoint Kind = "checkpoint"
 )

@@ -55,6 +55,9 @@ func (w *Watch) Answered(o Order, a Answer, now time.Time) {
 		return // the process has ended
 	}
 	c.answered, c.answer = now, a
+	if o.Kind == Reach && a.Problem != "" { // it is the network, not its data
+		w.progressOf(o.Standby, now).moved = now
+	}
 	if o.Kind != Poll || o.Process.ID != w.primary || a.Problem != "" {
 		return
 	}
