@@ -20,10 +20,11 @@ const (
 // had no effect in earlier versions.
 func (l *loader) copies(r *Resource) (n int) {
 	called, at := tree.Short(string(r.Name)), r.node.Get("options", "durable")
+	note := func(format string, args ...any) { l.Warn(at, format, args...).Lost = true } // deployments show these too
 	if text := r.Options["durable"]; text != "" {
 		durable, ok := values.ParseFlag(text)
 		if !ok {
-			l.Warn(at, "resource %s: durable must be true or false; it runs without standbys", called)
+			note("resource %s: durable must be true or false; it runs without standbys", called)
 		}
 		if durable {
 			n = copiesDurable
@@ -34,17 +35,17 @@ func (l *loader) copies(r *Resource) (n int) {
 		if asked, err := strconv.Atoi(text); err == nil && asked >= 1 && asked <= copiesMost {
 			n = asked
 		} else {
-			l.Warn(at, "resource %s: copies must be from 1 to %d; it gets %d", called, copiesMost, max(1, n))
+			note("resource %s: copies must be from 1 to %d; it gets %d", called, copiesMost, max(1, n))
 		}
 	}
 	switch {
 	case n < 2:
 	case !api.CanHaveStandbys(r.Type):
-		l.Warn(at, "resource %s runs as one copy: only postgres and postgis have standbys", called)
+		note("resource %s runs as one copy: only postgres and postgis have standbys", called)
 	case l.lacks.standbys:
-		l.Warn(at, "resource %s runs as one copy until you deploy after: slipway rack upgrade --finish", called)
+		note("resource %s runs as one copy until you deploy after: slipway rack upgrade --finish", called)
 	case n == 2:
-		l.Warn(at, "resource %s has one standby: while that is away, commits are on one disk only, and there is no failover",
+		note("resource %s has one standby: while that is away, commits are on one disk only, and there is no failover",
 			called)
 		fallthrough
 	default:

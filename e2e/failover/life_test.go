@@ -83,12 +83,15 @@ func TestADatabaseGainsStandbys(t *testing.T) {
 // TestTheAdviceForALostPrimary: with two copies, the primary goes on alone and is then lost for good.
 func TestTheAdviceForALostPrimary(t *testing.T) {
 	long(t)
-	r := start(t, 1, 2, "mem: 128, durable: true")
+	r := start(t, 1, 2, "mem: 128, durable: true, settings: max_connections=12")
 	v := r.whole(2)
 	r.says("status", "database has 2 of 3 copies", "each copy needs a node of its own")
 	primary, standby := r.node(v.Current.NodeName), r.node(v.Standbys[0].NodeName)
 	kept := r.intact()
 	r.check(standby.PowerOff())
+	// Clients whose commits wait take all connections, unless the machine is so slow that the wait is over by then.
+	r.Slipway("exec", "resource-database", "-a", app, "--", "sh", "-c",
+		`export PGPASSWORD=$POSTGRES_PASSWORD; for n in $(seq 20); do psql -h 127.0.0.1 -U app -c "INSERT INTO entries VALUES ('$n')" & done; wait`)
 	r.says("status", "database cannot fail over")
 	r.writes(primary)
 	r.check(primary.PowerOff())
@@ -183,7 +186,7 @@ func TestTheDiskOfAStandbyFills(t *testing.T) {
 		t.Cleanup(func() { _ = syscall.Unmount(disk, syscall.MNT_DETACH) }) // only memory would stay
 		disks = append(disks, disk)
 	}
-	r := start(t, 1, 3, "mem: 128, durable: true", disks...)
+	r := start(t, 1, 3, "mem: 768, durable: true", disks...) // files in a tmpfs count as memory
 	full := r.node(r.whole(3).Standbys[0].NodeName)
 	var st syscall.Statfs_t
 	r.check(syscall.Statfs(full.Data, &st))

@@ -167,6 +167,7 @@ func (c *change) giveUpVolume(cmd GiveUpVolume) *api.Error {
 		c.use(&r, c.nextGeneration(&r, cmd.Suffix), "its volume was given up")
 		return nil
 	}
+	c.resetStandbys(&r, "the data of its database were given up")
 	r.Current.Used, r.Current.Missing = nil, time.Time{}
 	c.saveVolume(r)
 	for _, p := range slices.Collect(c.ProcessesOf(r.Key())) {

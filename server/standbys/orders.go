@@ -66,8 +66,8 @@ func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer
 
 // functions has what role.sh calls for each kind of order.
 var functions = map[standbys.Kind]string{
-	standbys.Lead: "lead", standbys.Follow: "take", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
 	standbys.Reach: `pg_isready -q -t 3 -h "$primary"`,
+	standbys.Lead: "lead", standbys.Follow: "follow", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
 }
 
 // run carries out an order with a script.
@@ -75,8 +75,11 @@ func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, 
 	var out bytes.Buffer
 	err = remote.Shell(ctx, c.cfg.Agents, o.Process, script(functions[o.Kind], o), nil, &out)
 	number, garbled := strconv.ParseUint(strings.TrimSpace(out.String()), 10, 64)
-	if exit, ok := errors.AsType[*remote.ExitError](err); ok && exit.Code == exitNewer {
+	switch exit, ok := errors.AsType[*remote.ExitError](err); {
+	case ok && exit.Code == exitNewer:
 		return standbys.Answer{Newer: number}, errors.New("it has newer roles")
+	case ok:
+		a.WasPrimary = exit.Code == api.ExitWasPrimary
 	}
 	if err != nil || o.Kind != standbys.Fence {
 		return a, err
@@ -88,9 +91,10 @@ func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, 
 }
 
 // pollQuery returns a row for each sender, and then one for the primary.
-const pollQuery = `SELECT substr(application_name, 9), coalesce(flush_lsn - '0/0', 0), sync_priority > 0
+const pollQuery = `SELECT substr(application_name, 9), coalesce(flush_lsn - '0/0', 0), sync_priority > 0,
+	coalesce(replay_lsn - '0/0', 0)
 FROM pg_stat_replication WHERE usename = 'slipway_standby' AND application_name ~ '^slipway_[0-9]{1,9}$';
-SELECT current_setting('synchronous_standby_names'), pg_current_wal_flush_lsn() - '0/0', true`
+SELECT current_setting('synchronous_standby_names'), pg_current_wal_flush_lsn() - '0/0'`
 
 func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer, err error) {
 	rows, err := c.ask(ctx, o.Process, pollQuery)
@@ -101,9 +105,12 @@ func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer,
 			break
 		}
 		number, garbled := strconv.ParseInt(string(row[0]), 10, 32)
-		err = errors.Join(err, garbled)
-		a.Senders = append(a.Senders,
-			standbys.Sender{Standby: int32(number), Flushed: standbys.Position(position), Sync: string(row[2]) == "t"})
+		replayed, unread := strconv.ParseUint(string(row[3]), 10, 64)
+		err = errors.Join(err, garbled, unread)
+		a.Senders = append(a.Senders, standbys.Sender{
+			Standby: int32(number), Flushed: standbys.Position(position), Replayed: standbys.Position(replayed),
+			Sync: string(row[2]) == "t",
+		})
 	}
 	return a, err
 }

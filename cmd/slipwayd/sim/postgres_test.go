@@ -266,7 +266,8 @@ func (l *ledger) carryOut(o standbys.Order) (a standbys.Answer) {
 	case o.Kind == standbys.Poll:
 		for _, number := range slices.Sorted(maps.Keys(s.senders)) {
 			a.Senders = append(a.Senders,
-				standbys.Sender{Standby: number, Flushed: standbys.Position(s.senders[number]), Sync: slices.Contains(s.sync, number)})
+				standbys.Sender{Standby: number, Flushed: standbys.Position(s.senders[number]),
+					Replayed: standbys.Position(s.senders[number]), Sync: slices.Contains(s.sync, number)})
 		}
 		a.Obeys, a.Position = slices.Equal(s.sync, o.Sync), standbys.Position(len(s.wal))
 	case o.Kind == standbys.Checkpoint:

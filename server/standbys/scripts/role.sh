@@ -19,10 +19,12 @@ refuse_older() {
 take() {
 	refuse_older
 	printf '%s' "$settings" | install_role "$revision" || exit 1
+	# This works when all connections are taken, as they soon are while commits wait.
+	kill -HUP "$(head -n 1 "$data/postmaster.pid")"
 	for name in synchronous_standby_names primary_conninfo primary_slot_name; do
-		! grep -qi "^ *$name" "$data/postgresql.auto.conf" || sql -c "ALTER SYSTEM RESET $name" || exit 1
+		! grep -qi "^ *$name" "$data/postgresql.auto.conf" ||
+			sql -c "ALTER SYSTEM RESET $name" -c 'SELECT pg_reload_conf()' >/dev/null || exit 1
 	done
-	sql -c 'SELECT pg_reload_conf()' >/dev/null || exit 1
 	await "SELECT 1 WHERE current_setting('slipway.revision', true) = '$revision'" 200 >/dev/null
 	for older in $(revisions); do
 		test "$older" -ge "$revision" || rm -f "$roles/$(printf %020d "$older").conf"
@@ -58,10 +60,18 @@ lead() {
 	test -z "$first" || sql -c CHECKPOINT
 }
 
+follow() {
+	test -e "$data/standby.signal" || {
+		echo 'these data are those of a primary, which the servers have forgotten; see docs/standbys.md' >&2
+		exit 66
+	}
+	take
+}
+
 # A standby that waits to look for WAL again has read all on its disk, and has seen that it has no primary. What it has
 # received may be more than it has replayed.
 fence() {
-	take
+	follow
 	sql -c "$others" >/dev/null || exit 1
 	await "SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0' FROM pg_stat_activity
 		WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'

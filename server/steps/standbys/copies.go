@@ -87,7 +87,9 @@ func (p *pass) repair() state.Command {
 		s, reason := &p.r.Standbys[i], ""
 		q, up := p.v.StandbyProcess(s)
 		switch at := p.progressOf(s.Number, p.in.Now); {
-		case q == nil || s.Counts() || s.Status == api.StandbyCloning:
+		case q == nil || s.Counts() || s.Status == api.StandbyCloning || p.wasPrimary(s):
+		case up && p.paused(s):
+			reason = "it does not replay its WAL"
 		case s.Status == api.StandbyRewinding:
 			if q.Live() && p.in.Now.Sub(q.Created) > rewindMax {
 				reason = "it could not be rewound"
@@ -98,7 +100,7 @@ func (p *pass) repair() state.Command {
 				p.in.Now.Sub(at.moved) > stuckMax && p.in.Now.Sub(c.answered) > stuckMax {
 				reason = "it cannot follow the primary"
 			}
-		case state.Crashed(q) && s.Failures+1 >= failuresMax && q.Observed.ExitCode != api.ExitWasPrimary &&
+		case state.Crashed(q) && s.Failures+1 >= failuresMax &&
 			p.v.SameProcesses(q.Release, primary.Release, q.Service):
 			reason = state.LastWords(q)
 		}

@@ -49,6 +49,8 @@ type Answer struct {
 	// Problem says why it has failed; "" if it has not. Newer is the revision of the copy, if that is why.
 	Problem string
 	Newer   uint64
+	// WasPrimary means that it has failed because a standby has the data of a primary; see api.ExitWasPrimary.
+	WasPrimary bool
 	// Position is up to where the copy has the WAL on its disk. For Poll, it is read after the rest.
 	Position Position
 	// Obeys means that the primary has the settings of the order. Senders are its standbys that are connected.
@@ -61,7 +63,8 @@ type Answer struct {
 // Sender is the connection of a primary to a standby.
 type Sender struct {
 	Standby int32
-	// Flushed is up to where the standby has the WAL on its disk. Sync means that it can acknowledge commits.
-	Flushed Position
-	Sync    bool
+	// Flushed is up to where the standby has the WAL on its disk, and Replayed up to where in its data. Sync means
+	// that it can acknowledge commits.
+	Flushed, Replayed Position
+	Sync              bool
 }

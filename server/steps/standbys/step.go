@@ -60,7 +60,7 @@ func (w *Watch) Step(v *state.View, r *api.VolumeRecord, in steps.Input) Decisio
 		p.plan, p.note,
 	}
 	if r.Switching() {
-		rules = []func() state.Command{p.doubt, p.promote, p.abort, p.start}
+		rules = []func() state.Command{p.doubt, p.promote, p.abort, p.giveUpMove, p.start}
 	}
 	for _, rule := range rules {
 		if p.Command = rule(); p.Command != nil {
@@ -81,10 +81,11 @@ func (p *pass) over(since time.Time, d time.Duration) bool {
 	return true
 }
 
-// lead returns the process of the primary, and whether it accepts connections.
+// lead returns the process of the primary, and whether it has come up and still runs. It need not be healthy: when
+// commits wait for a standby, their clients soon take all connections.
 func (p *pass) lead() (*api.Process, bool) {
 	q, ok := p.v.Process(p.x.Primary)
-	return q, ok && state.Up(q) && !p.r.Switching()
+	return q, ok && q.Live() && q.Desired == api.DesiredRun && !q.Observed.Healthy.IsZero() && !p.r.Switching()
 }
 
 // sync returns the standbys that may acknowledge commits.
@@ -161,9 +162,12 @@ func (p *pass) doubt() state.Command {
 	if c, ok := p.done(p.x.Primary, Poll, p.x.Revision); ok && !c.answer.Obeys {
 		return state.DoubtStandbys{Database: p.db, Reason: "somebody has changed synchronous_standby_names of the primary"}
 	}
+	// The servers were restored to an earlier state. That does no harm if the primary is still the same, as it shows by
+	// taking its role. One that has become a standby refuses, and must go on refusing.
 	newest := uint64(0)
-	for _, c := range p.calls {
-		if c.revision == p.x.Revision {
+	_, led := p.done(p.x.Primary, Lead, p.x.Revision)
+	for k, c := range p.calls {
+		if c.revision == p.x.Revision && (led || k.kind == Lead) {
 			newest = max(newest, c.answer.Newer)
 		}
 	}

@@ -17,6 +17,8 @@ const (
 	// abortedFor, unless the primary is lost.
 	switchMax  = 30 * time.Second
 	abortedFor = 5 * time.Minute
+	// replayMax is how long a forced failover waits for a standby that runs, and replays what it has.
+	replayMax = 2 * time.Minute
 	// checkpointFor is how long a checkpoint keeps the stop of a primary short.
 	checkpointFor = 5 * time.Second
 )
@@ -111,6 +113,8 @@ func (p *pass) giveUpMove() state.Command {
 	switch to, known := p.v.Node(m.Into.Node); {
 	case p.destination() < 0 || !known || !to.Eligible():
 		end.Failure = fmt.Sprintf("node %s takes no processes now", m.Into.NodeName)
+	case p.v.LossOf(p.r) != nil && p.v.NoFailover(p.r) != "":
+		end.Failure = p.v.LossOf(p.r).Cause
 	case p.wanted == 0:
 		end.Failure = "the database has stopped"
 	case m.Drain && (from == nil || !from.Draining):
@@ -167,7 +171,7 @@ func (p *pass) promote() state.Command {
 		case (!fenced || !up) && !forced:
 			return nil
 		case !fenced || !up:
-			if up && !p.over(p.x.Switch.Since, stopMax) {
+			if up && !p.over(p.x.Switch.Since, replayMax) {
 				return nil
 			}
 			continue
@@ -204,10 +208,14 @@ func (p *pass) abort() state.Command {
 	}
 	reason := p.v.NoFailover(p.r)
 	if reason == "" || s.Forced {
-		if !p.over(p.in.Since(s.Since), switchMax) {
+		limit := switchMax
+		if s.Forced {
+			limit += replayMax
+		}
+		if !p.over(p.in.Since(s.Since), limit) {
 			return nil
 		}
-		reason = "the standbys have not answered within " + switchMax.String()
+		reason = "the standbys have not answered within " + limit.String()
 	}
 	return state.AbortSwitch{Database: p.db, Reason: reason}
 }

@@ -2,6 +2,7 @@ package standbys
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -14,6 +15,8 @@ const (
 	lagMax  = time.Minute
 	// stallMax is how long commits wait for a standby that takes nothing.
 	stallMax = 10 * time.Second
+	// pausedMax is how long a standby may replay nothing of what it takes. Queries can hold it up for 30 seconds.
+	pausedMax = 2 * time.Minute
 )
 
 // fresh reports whether the primary has just answered a poll for the revision.
@@ -26,7 +29,32 @@ func (p *pass) fresh() bool {
 // inStep reports whether a standby has what the primary had a moment ago.
 func (p *pass) inStep(s *api.Standby) bool {
 	_, up := p.v.StandbyProcess(s)
-	return up && p.in.Now.Sub(p.progressOf(s.Number, p.in.Now).caught) < stepMax
+	return up && p.in.Now.Sub(p.progressOf(s.Number, p.in.Now).caught) < stepMax && !p.paused(s)
+}
+
+// paused reports whether a standby takes WAL, but has stopped to replay it. It could not be promoted.
+func (p *pass) paused(s *api.Standby) bool {
+	return p.sends(s.Number) && p.in.Now.Sub(p.progressOf(s.Number, p.in.Now).replayedAt) > pausedMax
+}
+
+// wasPrimary reports whether a standby has the data of a primary. They may be the newest, so no other copy may go on
+// without it.
+func (p *pass) wasPrimary(s *api.Standby) bool {
+	q, _ := p.v.StandbyProcess(s)
+	c := p.calls[callKey{s.Process, Follow}]
+	return c != nil && c.answer.WasPrimary ||
+		q != nil && !q.Live() && q.Observed.ExitCode == api.ExitWasPrimary || strings.Contains(s.Problem, "of a primary")
+}
+
+// deaf reports whether a standby has taken no connections for long, while another could stand in. It would hold up a
+// failover.
+func (p *pass) deaf(s *api.Standby) bool {
+	at := p.progressOf(s.Number, p.in.Now)
+	if _, up := p.v.StandbyProcess(s); up {
+		at.upAt = p.in.Now
+	}
+	return p.in.Now.Sub(at.upAt) >= stallMax &&
+		slices.ContainsFunc(p.v.Usable(p.r), func(other api.Standby) bool { return other.Status == api.StandbySync })
 }
 
 // confirm ends a change of roles, when each standby for which the primary waits has all that came before.
@@ -57,10 +85,15 @@ func (p *pass) leave() state.Command {
 		case s.Status != api.StandbySync:
 		case !known:
 			reason = "its node was removed"
+		case p.wasPrimary(&s):
 		case n.Status == api.NodeDown && poll.sent.After(n.Since):
 			reason = "its node is down"
 		case poll.sent.Sub(p.progressOf(s.Number, p.in.Now).moved) >= stallMax:
 			reason = "it has taken nothing for " + stallMax.String()
+		case p.deaf(&s):
+			reason = "it takes no connections"
+		case p.paused(&s):
+			reason = "it does not replay its WAL"
 		}
 		if reason != "" {
 			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyLeaving, Reason: reason}

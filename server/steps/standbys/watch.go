@@ -46,6 +46,9 @@ type progress struct {
 	// when the standby reaches goal.
 	caught, goalAt time.Time
 	goal           Position
+	// replayedAt is when it had last replayed all that it has, or more than before. upAt is when it last took connections.
+	replayed         Position
+	replayedAt, upAt time.Time
 }
 
 // Answered takes the answer to an order of Step.
@@ -66,7 +69,7 @@ func (w *Watch) Answered(o Order, a Answer, now time.Time) {
 	}
 	w.reached, w.polled = now, a
 	for _, s := range a.Senders {
-		w.progressOf(s.Standby, now).note(s.Flushed, a.Position, now)
+		w.progressOf(s.Standby, now).note(s, a.Position, now)
 	}
 	if a.Obeys && w.marked != o.Revision && !slices.ContainsFunc(a.Senders, func(s Sender) bool {
 		return s.Sync && !slices.Contains(o.Sync, s.Standby)
@@ -77,13 +80,18 @@ func (w *Watch) Answered(o Order, a Answer, now time.Time) {
 
 func (w *Watch) progressOf(standby int32, now time.Time) *progress {
 	if w.progress[standby] == nil {
-		w.progress[standby] = &progress{moved: now}
+		w.progress[standby] = &progress{moved: now, replayedAt: now, upAt: now}
 	}
 	return w.progress[standby]
 }
 
 // note records how far a standby and its primary are.
-func (p *progress) note(flushed, primary Position, now time.Time) {
+func (p *progress) note(s Sender, primary Position, now time.Time) {
+	flushed := s.Flushed
+	if s.Replayed != p.replayed || s.Replayed >= flushed {
+		p.replayedAt = now
+	}
+	p.replayed = s.Replayed
 	if flushed > p.flushed || flushed >= primary {
 		p.moved = now
 	}
