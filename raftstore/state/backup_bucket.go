@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -54,6 +55,9 @@ func (RemoveBackupStore) Type() string { return "remove_backup_store" }
 func (StoreBackup) Type() string       { return "store_backup" }
 func (DropLeftovers) Type() string     { return "drop_leftovers" }
 
+// NoCopyLeft begins the StoreProblem of a backup that cannot be read anywhere, so that it is no use to wait for it.
+const NoCopyLeft = "no copy is left"
+
 // theStore is the key of the only record in its table.
 const theStore = "store"
 
@@ -62,6 +66,18 @@ func (v *View) BackupStore() (*BackupStore, bool) { return v.backupStore.Get(the
 
 // Leftovers iterates over the backups that have to be deleted from a bucket.
 func (v *View) Leftovers() iter.Seq[*Leftover] { return v.leftovers.Values("") }
+
+// BackupsToStore returns the backups that belong in the bucket. From FormatVolumes on, those of apps that can be
+// undeleted are among them.
+func (v *View) BackupsToStore() []*api.Backup {
+	all := slices.Collect(v.AllBackups())
+	for d := range v.DeletedApps() {
+		for i := 0; i < len(d.Backups) && v.format >= FormatVolumes; i++ {
+			all = append(all, &d.Backups[i])
+		}
+	}
+	return slices.DeleteFunc(all, func(b *api.Backup) bool { return !b.Status.Kept() || b.Digest == "" })
+}
 
 func (c *change) saveBackupStore(s BackupStore) { put(c, &c.backupStore, theStore, &s) }
 
@@ -101,6 +117,8 @@ func (c *change) removeBackupStore() *api.Error {
 func (c *change) storeBackup(cmd StoreBackup) *api.Error {
 	old, ok := c.Backup(cmd.Name)
 	switch {
+	case !ok && c.storeBackupOfDeleted(cmd):
+		return nil
 	case !ok && cmd.Elsewhere != "": // it was deleted during the upload
 		c.saveLeftover(Leftover{Store: cmd.Elsewhere, Name: cmd.Name})
 		return nil
@@ -117,6 +135,21 @@ func (c *change) storeBackup(cmd StoreBackup) *api.Error {
 		c.event("backup.unstored", b.App, string(b.Resource), string(b.ID)+": "+b.StoreProblem)
 	}
 	return nil
+}
+
+// storeBackupOfDeleted is storeBackup for an app that can be undeleted. It reports whether one has the backup.
+func (c *change) storeBackupOfDeleted(cmd StoreBackup) bool {
+	for d := range c.DeletedApps() {
+		i := slices.IndexFunc(d.Backups, func(b api.Backup) bool { return BackupName(&b) == cmd.Name })
+		if i >= 0 && c.Format() >= FormatVolumes {
+			own := *d
+			own.Backups = slices.Clone(d.Backups)
+			own.Backups[i].Elsewhere, own.Backups[i].StoreProblem = cmd.Elsewhere, cmd.Problem
+			c.saveDeletedApp(own)
+			return true
+		}
+	}
+	return false
 }
 
 // leaveInBucket records that a bucket still has a backup that the rack deletes.

@@ -102,6 +102,15 @@ func (v *View) DumpFolders() []string {
 	return slices.Compact(all)
 }
 
+// IsCopy reports whether servers in an epoch have the state of another rack, which may still use its folders in the
+// bucket. Before the first life, that holds in every epoch but the first: the rack was restored or recovered.
+func (v *View) IsCopy(epoch string) bool {
+	if life := v.Recovery().Life; life.ID != "" {
+		return life.Epoch != epoch
+	}
+	return v.format >= FormatVolumes && epoch != "" && !strings.HasPrefix(epoch, "1-")
+}
+
 // LastAudit returns the newest event that a user has caused; nil for none.
 func (v *View) LastAudit() (last *api.Event) {
 	for last = range v.audit.Values("") {
@@ -148,7 +157,8 @@ func (cmd BeginLife) changeRecovery(c *change, r *Recovery) *api.Error {
 		return api.Errorf(api.CodeConflict, "life %q needs a bucket and a new ID", cmd.ID)
 	}
 	next := Life{ID: cmd.ID, Epoch: cmd.Epoch, Bucket: store.URL(), Began: c.at, Dumps: c.DumpFolders()[0]}
-	if r.Life.ID != "" && (cmd.Twin || cmd.Epoch != r.Life.Epoch) {
+	if cmd.Twin || c.IsCopy(cmd.Epoch) {
+		r.Life.Dumps = next.Dumps // before the first life, that is all there is to remember
 		next.Dumps = LifeFolder(c.Rack().ClusterID, cmd.ID) + "dumps/"
 		r.Former = append([]Life{r.Life}, r.Former[:min(len(r.Former), formerMax-1)]...)
 		c.disownDumps()
@@ -169,7 +179,7 @@ func (c *change) disownDumps() {
 		own := *d
 		own.Backups = slices.Clone(d.Backups)
 		for i := range own.Backups {
-			own.Backups[i].Elsewhere = ""
+			own.Backups[i].Elsewhere, own.Backups[i].StoreProblem = "", ""
 		}
 		c.saveDeletedApp(own)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"slices"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -23,7 +24,7 @@ func (r *Runner) CheckBucket(ctx context.Context, due func(name string) bool) (b
 	if err != nil {
 		return nil, err
 	}
-	for b := range v.AllBackups() {
+	for _, b := range v.BackupsToStore() {
 		name := state.BackupName(b)
 		if b.Elsewhere != s.URL() {
 			continue
@@ -32,7 +33,8 @@ func (r *Runner) CheckBucket(ctx context.Context, due func(name string) bool) (b
 		if err != nil {
 			return bad, err
 		}
-		if _, still := r.cfg.Store.View().Backup(name); whole || !still {
+		same := func(other *api.Backup) bool { return state.BackupName(other) == name }
+		if whole || !slices.ContainsFunc(r.cfg.Store.View().BackupsToStore(), same) {
 			continue
 		}
 		bad = append(bad, fmt.Sprintf("backup %s of %s of app %s", b.ID, b.Resource, b.App))

@@ -43,7 +43,7 @@ func (r *Runner) runBucketSync(ctx context.Context) {
 		if set, _ := v.BackupStore(); set != tried {
 			tried, retry = set, 0
 		}
-		if retry == 0 || !r.cfg.Now().Before(again) || errors.Is(err, errGone) && hasFresh(v) {
+		if retry == 0 || !r.cfg.Now().Before(again) || errors.Is(err, errUnread) && hasFresh(v) {
 			if err = r.syncBucket(ctx, v); err == nil {
 				retry = 0
 			} else if ctx.Err() == nil {
@@ -65,35 +65,35 @@ func (r *Runner) runBucketSync(ctx context.Context) {
 	}
 }
 
-// errGone is in the error about a backup that cannot be read any more. It must not delay the next one.
-var errGone = errors.New("no copy is left")
+// errUnread is in the error about a backup that cannot be read. It must not delay the next one.
+var errUnread = errors.New("a backup cannot be read")
+
+// errFormerBucket is in the error about a backup that only a bucket has which the rack has left.
+var errFormerBucket = errors.New("set it again: slipway rack bucket set")
+
+// isGone reports whether an error of open says that it is no use to try again.
+func isGone(err error) bool {
+	_, damaged := errors.AsType[damagedError](err)
+	return damaged || api.CodeOf(err) == api.CodeNotFound || errors.Is(err, errFormerBucket)
+}
 
 // hasFresh reports whether a backup waits that the bucket was not offered yet.
 func hasFresh(v *state.View) bool {
-	for b := range v.AllBackups() {
-		if b.Status.Kept() && b.Digest != "" && b.Elsewhere == "" && b.StoreProblem == "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.BackupsToStore(),
+		func(b *api.Backup) bool { return b.Elsewhere == "" && b.StoreProblem == "" })
 }
 
 // syncBucket stores the backups that the bucket lacks, the newest first, and removes leftovers. It stops if the bucket
 // fails. If no server has a backup any more, the others are still stored.
 func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
-	if known := v.Recovery(); known.Drill || known.Life.ID != "" && known.Life.Epoch != r.cfg.Epoch {
-		return nil // the folder is that of another rack
-	}
 	s, ok := v.BackupStore()
 	if !ok {
 		return r.dropLeftovers(ctx, v, "", nil)
 	}
-	var missing []*api.Backup
-	for b := range v.AllBackups() {
-		if b.Status.Kept() && b.Digest != "" && b.Elsewhere != s.URL() {
-			missing = append(missing, b)
-		}
+	if v.Recovery().Drill || v.IsCopy(r.cfg.Epoch) {
+		return nil // the folder is that of another rack
 	}
+	missing := slices.DeleteFunc(v.BackupsToStore(), func(b *api.Backup) bool { return b.Elsewhere == s.URL() })
 	slices.SortStableFunc(missing, func(a, b *api.Backup) int { return b.Created.Compare(a.Created) })
 	bucket, err := r.cfg.Bucket(s)
 	if err != nil {
@@ -102,10 +102,12 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 	var lost error
 	for _, b := range missing {
 		f, err := r.open(ctx, b)
-		gone := err != nil
-		if !gone {
+		unread := err != nil
+		if !unread {
 			err = r.upload(ctx, bucket, v.DumpFolders()[0], b, f)
 			f.Close()
+		} else if isGone(err) {
+			err = fmt.Errorf("%s: %w", state.NoCopyLeft, err)
 		}
 		if ctx.Err() != nil || r.cfg.Store.View().DumpFolders()[0] != v.DumpFolders()[0] {
 			return ctx.Err()
@@ -119,11 +121,11 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 				return errors.Join(err, failed)
 			}
 		}
-		if err != nil && !gone {
+		if err != nil && !unread {
 			return err
 		}
-		if gone {
-			lost = errors.Join(lost, fmt.Errorf("%w: %w", errGone, err))
+		if unread {
+			lost = errors.Join(lost, fmt.Errorf("%w: %w", errUnread, err))
 		}
 	}
 	return errors.Join(lost, r.dropLeftovers(ctx, v, s.URL(), bucket))
@@ -187,8 +189,8 @@ func (r *Runner) download(ctx context.Context, b *api.Backup) error {
 	v := r.cfg.Store.View()
 	s, ok := v.BackupStore()
 	if !ok || b.Elsewhere != "" && s.URL() != b.Elsewhere {
-		return api.Errorf(api.CodeUnavailable, "no server has it, but %s, which is not the bucket of the rack now; "+
-			"set it again: slipway rack bucket set", cmp.Or(b.Elsewhere, "perhaps a former bucket"))
+		return api.Errorf(api.CodeUnavailable, "no server has it, but %s, which is not the bucket of the rack now; %w",
+			cmp.Or(b.Elsewhere, "perhaps a former bucket"), errFormerBucket)
 	}
 	bucket, err := r.cfg.Bucket(s)
 	if err != nil {
@@ -207,7 +209,7 @@ func (r *Runner) download(ctx context.Context, b *api.Backup) error {
 		if err == nil {
 			return nil
 		}
-		if failed == nil || api.CodeOf(failed) == api.CodeNotFound {
+		if failed == nil || api.CodeOf(failed) == api.CodeNotFound || !isGone(err) {
 			failed = err
 		}
 	}

@@ -164,3 +164,55 @@ func TestStore(t *testing.T) {
 		t.Errorf("after the rack forgot it the bucket has %d files: %v", len(bucket.files), err)
 	}
 }
+
+// TestACopyTakesAllDumpsAlong: a rack that was restored from before its first life leaves the folder of the original
+// alone. It copies the backups of deleted apps too, and tells an error that may pass from a backup that is gone.
+func TestACopyTakesAllDumpsAlong(t *testing.T) {
+	const old, url = "c1/shop/resource-db/K1", "https://s3.test/backups"
+	ctx, store := t.Context(), &memory{State: state.New()}
+	bucket := &fakeBucket{files: map[string][]byte{old: []byte("dump"), "c1/shop/resource-db/K0": []byte("older")}}
+	r := New(Config{
+		Store: store, Objects: disk(t.TempDir()), Epoch: "2-b", Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		Bucket: func(*state.BackupStore) (Bucket, error) { return bucket, nil },
+	})
+	do := func(commands ...state.Command) {
+		t.Helper()
+		for _, cmd := range commands {
+			if res, _ := store.Propose(ctx, state.Entry{At: time.Now(), Command: cmd}); res.Err != nil {
+				t.Fatalf("%s: %v", cmd.Type(), res.Err)
+			}
+		}
+	}
+	sum := sha256.Sum256([]byte("dump"))
+	b := api.Backup{ID: "K1", App: "shop", Resource: "db", Status: api.BackupRunning}
+	do(state.RaiseFormat{To: state.FormatNewest}, state.ConfigureRack{Rack: state.Rack{Name: "test", ClusterID: "c1"}},
+		state.PutBackupStore{Store: state.BackupStore{Endpoint: "https://s3.test", Bucket: "backups", AccessKey: "ann", Sealed: []byte("s")}},
+		state.CreateApp{App: api.App{Name: "shop"}}, state.CreateRelease{Release: api.Release{ID: "R1", App: "shop"}},
+		state.PutBackup{Backup: b}, state.StoreBackup{Name: "shop/resource-db/K0", Elsewhere: url}) // a leftover
+	b.Status, b.Digest, b.Elsewhere = api.BackupProved, "sha256:"+hex.EncodeToString(sum[:]), url
+	do(state.PutBackup{Backup: b}, state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
+	deleted := func() *state.DeletedApp { return slices.Collect(store.View().DeletedApps())[0] }
+	if err := r.syncBucket(ctx, store.View()); err != nil || len(bucket.files) != 2 {
+		t.Fatalf("before its life, %d files are left: %v", len(bucket.files), err)
+	}
+	do(state.BeginLife{ID: "copy", Epoch: "2-b"})
+	for _, c := range []struct {
+		fault error
+		gone  bool
+	}{{errors.New("no answer"), false}, {api.Errorf(api.CodeNotFound, "no such file"), true}} {
+		bucket.fault = c.fault
+		err := r.syncBucket(ctx, store.View())
+		if problem := deleted().Backups[0].StoreProblem; err == nil || problem == "" || strings.HasPrefix(problem, state.NoCopyLeft) != c.gone {
+			t.Errorf("after %v, the problem is %q", err, problem)
+		}
+	}
+	bucket.fault = nil
+	if err := r.syncBucket(ctx, store.View()); err != nil || string(bucket.files["c1/_copy/dumps/shop/resource-db/K1"]) != "dump" ||
+		deleted().Backups[0].Elsewhere != url {
+		t.Fatalf("the bucket has %q: %v", bucket.files, err)
+	}
+	do(state.PurgeApp{ID: deleted().ID})
+	if err := r.syncBucket(ctx, store.View()); err != nil || len(bucket.files) != 2 || bucket.files[old] == nil {
+		t.Errorf("after the purge, the bucket has %q: %v", bucket.files, err)
+	}
+}
