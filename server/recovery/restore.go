@@ -27,49 +27,81 @@ func (f *Found) Apply(commands ...state.Command) error {
 // Begin makes the state that of a new rack, which reaches the bucket as store says. It has a life of its own in an
 // epoch, no nodes, and restores its data when it gets some.
 func (f *Found) Begin(ctx context.Context, store state.BackupStore, epoch string, seed uint64, drill bool) error {
-	const why = "the rack was lost meanwhile"
-	var commands []state.Command
-	v := f.State.View()
-	for r := range v.Restores() {
-		if r.Resource != "" {
-			commands = append(commands,
-				state.EndRestore{App: r.App, Volume: r.ID, Generation: r.Restore.Into.Number, Failure: why})
-		}
-	}
-	for b := range v.BackupsOpen() {
-		ended := *b
-		ended.Status, ended.Message, ended.Ended = api.BackupUntried, why, time.Now()
-		if b.Elsewhere == "" { // it must not push out one that is there
-			ended.Status = api.BackupFailed
-		}
-		commands = append(commands, state.PutBackup{Backup: ended})
-	}
-	if drill {
-		for _, name := range v.DrainNames() {
-			commands = append(commands, state.RemoveLogDrain{Name: name})
-		}
-	}
-	if err := f.Apply(commands...); err != nil {
-		return err
-	}
+	f.interruptVolumes()
+	f.interruptBackups()
 	if err := f.dropMissingDumps(ctx); err != nil {
 		return err
 	}
-	return f.Apply(state.PutBackupStore{Store: store}, state.BeginLife{ID: newLife(seed), Epoch: epoch},
-		state.BeginComeback{Drill: drill})
+	var commands []state.Command
+	if drill {
+		for _, name := range f.State.View().DrainNames() {
+			commands = append(commands, state.RemoveLogDrain{Name: name})
+		}
+	}
+	return f.Apply(append(commands, state.PutBackupStore{Store: store}, state.BeginLife{ID: newLife(seed), Epoch: epoch},
+		state.BeginComeback{Drill: drill})...)
 }
 
-// dropMissingDumps forgets the backups of databases that the bucket does not have.
+// interrupted is why something fails that was in progress in the state.
+const interrupted = "the rack was lost meanwhile"
+
+// tidy applies commands that the rack can come back without, so a refusal is only noted.
+func (f *Found) tidy(commands ...state.Command) {
+	if err := f.Apply(commands...); err != nil {
+		f.Notes = append(f.Notes, err.Error())
+	}
+}
+
+// interruptVolumes fails the restores, upgrades, moves and switches in progress, which would keep the data from coming
+// back. The change of a password goes on when its database is back.
+func (f *Found) interruptVolumes() {
+	for known := range f.State.View().AllVolumes() {
+		r, _ := f.State.View().Volume(known.App, known.ID) // its restore may have failed with that of another
+		switch {
+		case r.RestoringFiles():
+			f.tidy(state.EndFileRestore{App: r.App, Volume: r.ID, Into: r.Restore.Into.Directory, Failure: interrupted})
+		case r.Restoring():
+			f.tidy(state.EndRestore{App: r.App, Volume: r.ID, Generation: r.Restore.Into.Number, Failure: interrupted})
+		case r.Moving():
+			f.tidy(state.EndMove{App: r.App, Volume: r.ID, Generation: r.Move.Into.Number, Failure: interrupted})
+		}
+		if r.Switching() {
+			f.tidy(state.AbortSwitch{Database: state.DatabaseOf(r), Reason: interrupted})
+		}
+	}
+}
+
+// interruptBackups ends the backups of databases that are being made or tried.
+func (f *Found) interruptBackups() {
+	for b := range f.State.View().BackupsOpen() {
+		ended := *b
+		ended.Status, ended.Message, ended.Ended = api.BackupUntried, interrupted, time.Now()
+		if b.Elsewhere == "" { // it must not push out one that is there
+			ended.Status = api.BackupFailed
+		}
+		f.tidy(state.PutBackup{Backup: ended})
+	}
+}
+
+// dropMissingDumps forgets the backups of databases that the bucket does not have. A part of a backup of an app fails
+// instead: it could only go with the other parts, and these may be needed.
 func (f *Found) dropMissingDumps(ctx context.Context) error {
 	for b := range f.State.View().AllBackups() {
 		there, err := f.hasDump(ctx, b)
-		if err == nil && !there {
-			err = f.Apply(state.DropBackup{App: b.App, Backup: b.ID})
-		}
 		if err != nil {
 			return err
 		}
-		if !there && b.Elsewhere != "" {
+		if _, still := f.State.View().Backup(state.BackupName(b)); there || !still {
+			continue
+		}
+		if b.Set == nil {
+			f.tidy(state.DropBackup{App: b.App, Backup: b.ID})
+		} else if b.Status.Kept() {
+			tried, failed := *b, *b // only one that runs can get a result
+			tried.Status, failed.Status, failed.Message = api.BackupRunning, api.BackupFailed, "the bucket did not have it"
+			f.tidy(state.PutBackup{Backup: tried}, state.PutBackup{Backup: failed})
+		}
+		if b.Elsewhere != "" {
 			f.Damage = append(f.Damage,
 				fmt.Sprintf("backup %s of %s of app %s is missing in the bucket", b.ID, b.Resource, b.App))
 		}

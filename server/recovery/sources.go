@@ -76,21 +76,53 @@ func mayHaveArchive(r *api.VolumeRecord) bool {
 	return r.Resource == "postgres" || r.Resource == "postgis"
 }
 
-// sourcesOf returns all that a record can be restored from, the newest first.
+// sourcesOf returns all that a record can be restored from, the best first.
 func (k *Keeper) sourcesOf(ctx context.Context, v *state.View, r *api.VolumeRecord) ([]source, error) {
-	all := backupsOf(v, r)
 	if !mayHaveArchive(r) {
-		return all, nil
+		return backupsOf(v, r), nil
 	}
+	a, err := k.cfg.Archives.Describe(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	all := backupsBeside(v, r, &a)
 	p, err := k.cfg.Archives.Find(ctx, r, api.When{})
 	if api.CodeOf(err) == api.CodeNotFound {
 		return all, nil
 	}
-	newer := slices.IndexFunc(append(all, source{}), func(s source) bool { return !s.through.After(p.At) })
-	return slices.Insert(all, max(0, newer), source{from: fromArchive, through: p.At, short: p.Short,
+	place := slices.IndexFunc(all, func(s source) bool { return !s.through.After(p.At) })
+	if place < 0 || a.Outdated { // however late it ends, it has the data that a user has replaced
+		place = len(all)
+	}
+	return slices.Insert(all, place, source{from: fromArchive, through: p.At, short: p.Short,
 		begin: func(suffix string) state.Command {
 			return state.BeginRestore{Key: r.Key(), Backup: p.Base, Point: &p, Suffix: suffix}
 		}}), err
+}
+
+// backupsBeside is backupsOf with what an archive, which may be nil, knows of later times. A backup that has replaced
+// the data is as good as one of that time.
+func backupsBeside(v *state.View, r *api.VolumeRecord, a *api.Archive) []source {
+	all := backupsOf(v, r)
+	if a == nil {
+		return all
+	}
+	trueAt := func(s source) time.Time {
+		if s.from == "backup "+string(r.Current.Backup) && a.Replaced.After(s.through) {
+			return a.Replaced
+		}
+		return s.through
+	}
+	slices.SortStableFunc(all, func(s, t source) int { return trueAt(t).Compare(trueAt(s)) })
+	for i, s := range all {
+		switch at := trueAt(s); {
+		case a.Replaced.After(at):
+			all[i].short = "its data were replaced at " + stamp(a.Replaced) + ", and this backup has those of before"
+		case a.Through.After(at):
+			all[i].short = "it ran until " + stamp(a.Through) + " or later, but its archive could not restore that"
+		}
+	}
+	return all
 }
 
 // Recoverables says what a bucket with a status has of each database and volume. Of archives, it knows what the state
@@ -105,7 +137,7 @@ func Recoverables(v *state.View, status api.BucketStatus) (all []api.Recoverable
 // recoverable is Recoverables for one record with its archive, which may be nil.
 func recoverable(v *state.View, r *api.VolumeRecord, a *api.Archive, status api.BucketStatus) api.Recoverable {
 	one := api.Recoverable{App: r.App, Name: r.Name(), Volume: r.ID}
-	sources := backupsOf(v, r)
+	sources := backupsBeside(v, r, a)
 	known := func(s source) bool {
 		arrived := !s.inVault || s.stored.Before(cmp.Or(status.Behind, status.At))
 		return arrived && !s.stored.IsZero() && s.stored.Before(status.State)
@@ -113,7 +145,7 @@ func recoverable(v *state.View, r *api.VolumeRecord, a *api.Archive, status api.
 	if i := slices.IndexFunc(sources, known); i >= 0 {
 		one.From, one.Through = sources[i].from, sources[i].through
 	}
-	if a != nil && len(a.InBucket) > 0 && r.Current.Created.Before(status.State) {
+	if a != nil && len(a.InBucket) > 0 && r.Current.Created.Before(status.State) && (!a.Outdated || one.From == "") {
 		if to := a.InBucket[len(a.InBucket)-1].To; to.After(one.Through) {
 			one.From, one.Through = fromArchive, to
 		}

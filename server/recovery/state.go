@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -134,14 +135,18 @@ func (s *session) mayBegin(v *state.View) bool {
 	if begun {
 		return true
 	}
-	for b := range v.AllBackups() {
-		if b.Status.Kept() && b.Digest != "" && b.Created.Before(s.life.Began) && b.Elsewhere != s.life.Bucket &&
-			b.StoreProblem == "" {
-			return false
-		}
-	}
 	p := s.mirror.Progress()
-	return p.Known && (p.Waiting == 0 || p.Oldest.After(s.life.Began))
+	return !lacksDumps(v, s.life) && p.Known && (p.Waiting == 0 || p.Oldest.After(s.life.Began))
+}
+
+// lacksDumps reports whether a life waits for a backup from before it began. Without a life before it, a state is
+// better than none, so it then waits only until the first error.
+func lacksDumps(v *state.View, life state.Life) bool {
+	first := len(v.Recovery().Former) == 0
+	return slices.ContainsFunc(v.BackupsToStore(), func(b *api.Backup) bool {
+		givenUp := strings.HasPrefix(b.StoreProblem, state.NoCopyLeft) || first && b.StoreProblem != ""
+		return b.Created.Before(life.Began) && b.Elsewhere != life.Bucket && !givenUp
+	})
 }
 
 // seal returns a view with the keyring and the list of its images, compressed and encrypted to the recovery key.
