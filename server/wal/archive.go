@@ -50,8 +50,8 @@ func (a archive) room() (api.Bytes, error) {
 	free, err := a.vault.Free()
 	if err == nil && free < reserve {
 		err = api.Errorf(api.CodeExhausted,
-			"less than %s are free on the disk of the leader; free space there, or keep fewer days with the option history",
-			reserve)
+			"less than %s are free on the disk of the leader; free space there, or keep fewer days with the option history, "+
+				"which acts after three days", reserve)
 	}
 	return free - reserve, err
 }

@@ -28,6 +28,7 @@ type listing struct {
 	at      lsn
 	now     int // in hours
 	local   bool
+	lowered int // the days of base backups, if not 7
 }
 
 func (l *listing) add(name string) {
@@ -54,7 +55,7 @@ func (l *listing) wal(hours int, size lsn) *listing {
 // base adds a base backup, which takes an hour.
 func (l *listing) base(v verdict) *listing {
 	b := base{id: api.BackupID(fmt.Sprint("K", l.now+1)), timeline: 1, start: l.at - l.at%segment, size: 1,
-		segment: segment, days: 7, flavour: "15"}
+		segment: segment, days: cmp.Or(l.lowered, 7), flavour: "15"}
 	l.wal(1, segment)
 	b.end, b.ended = l.at, hour(l.now)
 	l.add(b.name(baseData))
@@ -69,6 +70,11 @@ func (l *listing) days(n int, v verdict) *listing {
 	for range n {
 		l.base(v).wal(23, segment/4)
 	}
+	return l
+}
+
+func (l *listing) lower(days int) *listing {
+	l.lowered = days
 	return l
 }
 
@@ -184,6 +190,10 @@ func TestRetention(t *testing.T) {
 		"seven of ten days":           {archived().days(10, proved), 7, 241, "50-241"},
 		"more days than before":       {archived().days(10, proved), 9, 241, "2-241"},
 		"a state with fewer days":     {archived().days(10, proved), 1, 241, "50-241"},
+		"just lowered":                {archived().days(10, proved).lower(1).base(proved), 1, 242, "74-242"},
+		"lowered two days ago":        {archived().days(10, proved).lower(1).days(2, proved), 1, 289, "98-289"},
+		"lowered four days ago":       {archived().days(10, proved).lower(1).days(4, proved), 1, 337, "290-337"},
+		"lowered, and turned off":     {archived().days(10, proved).lower(1).base(proved), 0, 290, "122-242"},
 		"down for a year":             {archived().days(10, proved), 7, 9000, "50-241"},
 		"nothing proved since":        {archived().days(1, proved).days(9, untried), 7, 241, "2-2 50-241"},
 		"no base backup since":        {archived().days(1, proved).wal(500, 1), 7, 525, "2-525"},

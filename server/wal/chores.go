@@ -33,6 +33,8 @@ type chores struct {
 	// While the stream is that of the last base backup, none is made before baseAfter. None is proved before proofAfter.
 	last                  *stream
 	baseAfter, proofAfter time.Time
+	// off is since when this leader has seen the archive turned off.
+	off time.Time
 }
 
 // runChores makes and proves base backups, and removes what has expired, until ctx ends.
@@ -64,6 +66,7 @@ func (k *keeper) runChores(ctx context.Context) {
 func (c *chores) work(ctx context.Context) (time.Duration, error) {
 	w, s := c.wanted(), c.live()
 	if !w.deployed { // like its data, its archive stays until somebody deletes the resource
+		c.off = time.Time{}
 		return choresEvery, nil
 	}
 	c.catchUp(ctx, c.id)
@@ -220,6 +223,11 @@ func (c *chores) onRequest(ctx context.Context) (said api.BaseBackup, err error)
 
 // tidy joins small pieces, and removes the files that no restore needs.
 func (c *chores) tidy(ctx context.Context, days int) (failed error) {
+	if days > 0 {
+		c.off = time.Time{}
+	} else if c.off = cmp.Or(c.off, c.cfg.Now()); c.cfg.Now().Sub(c.off) < loweredAfter {
+		return nil // all of it may have expired already, if the database was down
+	}
 	all, err := c.archive.read(ctx)
 	if err != nil || len(all) == 0 {
 		return err

@@ -9,19 +9,33 @@ import (
 
 const day = 24 * time.Hour
 
+// loweredAfter is how long an archive keeps what it would lose only because its days were lowered. Those who deploy may
+// lower them, but only admins may delete backups.
+const loweredAfter = 3 * day
+
+// promised returns the most days that a base backup was made for which was the newest within loweredAfter.
+func (c catalog) promised(now time.Time) (days int) {
+	for _, h := range slices.Backward(c) {
+		for _, b := range slices.Backward(h.bases) {
+			if days = max(days, b.days); now.Sub(b.ended) >= loweredAfter {
+				return days
+			}
+		}
+	}
+	return days
+}
+
 // expired returns the files that no restore needs. days is how far the database is to go back, 0 if its archive is
 // turned off. No base backup may be in the making.
 //
-// It depends on the state only for days, and keeps at least as many as the newest base backup was made for. So a rack
-// whose state is older than its vault removes nothing that the newer state needed.
+// It depends on the state only for days, and keeps at least as many as were promised. So a rack whose state is older
+// than its vault removes nothing that the newer state needed.
 func (c catalog) expired(days int, now time.Time) (gone []vault.File) {
 	on := days > 0
-	if b := c.newestBase(); b != nil {
-		days = max(days, b.days)
-	}
 	if through := c.through(); on && through.Before(now) {
 		now = through // a database that is down keeps what it has
 	}
+	days = max(days, c.promised(now))
 	cutoff, all := now.Add(-time.Duration(days)*day), c.reaches()
 	var lastProved *base
 	for _, r := range all {

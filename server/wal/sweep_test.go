@@ -66,3 +66,23 @@ func TestSweep(t *testing.T) {
 	now = now.Add(7 * day)
 	left("")
 }
+
+// TestTurningOffDeletesNothingAtOnce: not even the archive of a database that has been down for longer than its days.
+func TestTurningOffDeletesNothingAtOnce(t *testing.T) {
+	a, now := archiveOf(newArchive(t).vault, "VOFF"), hour(900)
+	for _, f := range archived().base(proved).files {
+		if _, err := a.vault.Put(t.Context(), a.folder+strings.TrimPrefix(f.Name, "f"), strings.NewReader("")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := &chores{keeper: &keeper{Runner: New(Config{Now: func() time.Time { return now }}), archive: a}}
+	for _, h := range []int{900, 971, 972} {
+		now = hour(h)
+		if err := c.tidy(t.Context(), 0); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := a.read(t.Context()); err != nil || (len(left.windows()) == 0) != (h == 972) {
+			t.Errorf("at hour %d, %q is left: %v", h, hours(left.windows()), err)
+		}
+	}
+}
