@@ -17,6 +17,11 @@ type keyedBucket struct {
 	RecoveryKey string `json:"recovery_key,omitempty"`
 }
 
+// oldKeyNote says what a new recovery key does not do.
+const oldKeyNote = "The old key still opens the states of former lives, and copies or old versions of states.\n" +
+	"With one of them, it opens the WAL, volumes and images in the bucket, also later ones: the keys inside the\n" +
+	"state never change. If others know it, change the keys of the bucket too, and delete those states."
+
 // finishBucket gives a rack whose bucket was just set its recovery key, unless it has one.
 func (s CLI) finishBucket(ctx context.Context, at api.BackupStore) error {
 	if at.Recovery == nil {
@@ -53,7 +58,7 @@ func (s CLI) createRecoveryKey(ctx context.Context, at api.BackupStore, replace 
 			region, at.AccessKey)), id)
 	if at.Recovery != nil {
 		if old := at.Recovery.Key; old != "" {
-			fmt.Fprintf(s.Err, "Keep key %s as long as `slipway rack bucket` names it.\n", old)
+			fmt.Fprintf(s.Err, "Keep key %s as long as `slipway rack bucket` names it.\n%s\n", old, oldKeyNote)
 		}
 		at.Recovery.Key = id
 	}
@@ -66,7 +71,7 @@ func (s CLI) recoveryKeyCommand() *cobra.Command {
 		Use: "key", Short: "Make a recovery key", Args: shell.Between(0, 0),
 		Long: "Make the key with which the rack can come back from its bucket, and print it once. The rack keeps only\n" +
 			"the part that encrypts. With --replace, it stores its state for the new key, and then removes the\n" +
-			"states that the old key opens.",
+			"states of its present life that the old key opens.\n\n" + oldKeyNote,
 		Example: "  slipway rack bucket key > recovery.key\n  slipway rack bucket key --replace",
 		Run: func(ctx context.Context, _ []string) error {
 			rack, err := s.Connect(ctx)

@@ -61,8 +61,8 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 }
 
 // afterLoss returns the latest moment if the data of a database are lost and its archive is newer than its backups; nil
-// otherwise.
-func afterLoss(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceName) (*api.When, error) {
+// if the newest backup is to be restored. into is as in api.Point.Refusal.
+func afterLoss(ctx context.Context, rack *client.Client, app api.AppName, r, into api.ResourceName) (*api.When, error) {
 	volumes, err := rack.VolumeRecords(ctx, app)
 	if client.WithoutGenerations(err) {
 		return nil, nil
@@ -74,17 +74,34 @@ func afterLoss(ctx context.Context, rack *client.Client, app api.AppName, r api.
 		return nil, err
 	}
 	archive, err := rack.Archive(ctx, app, r)
-	if client.WithoutGenerations(err) || err == nil && archive.Latest().IsZero() {
+	if client.WithoutGenerations(err) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
 	b, err := chooseBackup(ctx, rack, app, r, nil)
-	if err != nil && api.CodeOf(err) != api.CodeNotFound || b.Created.After(archive.Latest()) ||
-		err == nil && archive.Outdated {
+	if err != nil && api.CodeOf(err) != api.CodeNotFound {
 		return nil, err
 	}
-	return &api.When{}, nil
+	return archiveOrBackup(&archive, &b, into)
+}
+
+// archiveOrBackup decides for afterLoss. b is empty if there is none. It refuses a backup that lacks known commits.
+func archiveOrBackup(a *api.Archive, b *api.Backup, into api.ResourceName) (*api.When, error) {
+	if latest := a.Latest(); !latest.IsZero() && (b.ID == "" || !b.Created.After(latest) && !a.Outdated) {
+		return &api.When{}, nil
+	}
+	if b.ID == "" || !a.Through.After(b.Created) || !a.Through.After(a.Replaced) {
+		return nil, nil
+	}
+	to := ""
+	if into != "" && into != b.Resource {
+		to = " --to " + string(into)
+	}
+	return nil, api.Errorf(api.CodeConflict,
+		"%s was not restored: it ran until %s or later, but its archive cannot restore that, and its newest backup is of "+
+			"%s; to do without the rest: slipway resources restore %[1]s %[4]s%[5]s -a %[6]s", b.Resource,
+		api.FormatMoment(a.Through), api.FormatMoment(b.Created.Truncate(time.Second)), b.ID, to, b.App)
 }
 
 func hasArchive(kind string) bool { return kind == "postgres" || kind == "postgis" }

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -46,4 +47,32 @@ func FuzzMoments(f *testing.F) {
 			t.Errorf("%q is %s, and then %s, %v", text, at, again, err)
 		}
 	})
+}
+
+// TestAfterALoss: no backup is restored unasked if the archive knows of later commits.
+func TestAfterALoss(t *testing.T) {
+	at := func(h int) time.Time { return noonOfMay.Add(time.Duration(h) * time.Hour) }
+	upTo := func(h int) []api.Window { return []api.Window{{From: at(-9), To: at(h)}} }
+	const refused = "to do without the rest: slipway resources restore db K1 --to copy -a shop"
+	for name, c := range map[string]struct {
+		archive api.Archive
+		want    string
+	}{
+		"no archive":         {api.Archive{}, "backup"},
+		"a whole one":        {api.Archive{Windows: upTo(2), Through: at(2)}, "archive"},
+		"an older one":       {api.Archive{Windows: upTo(-1), Through: at(-1)}, "backup"},
+		"an outdated one":    {api.Archive{Windows: upTo(1), Through: at(1), Replaced: at(2), Outdated: true}, "backup"},
+		"no base backup":     {api.Archive{Through: at(2)}, refused},
+		"a hole before that": {api.Archive{Windows: upTo(-1), Through: at(2)}, refused},
+	} {
+		got := "backup"
+		if m, err := archiveOrBackup(&c.archive, &api.Backup{ID: "K1", App: "shop", Resource: "db", Created: at(0)}, "copy"); err != nil {
+			got = err.Error()
+		} else if m != nil {
+			got = "archive"
+		}
+		if !strings.HasSuffix(got, c.want) {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
 }

@@ -67,7 +67,7 @@ With --to, restore into another database of the same type; the first one does no
 func (r restore) choose(ctx context.Context, args []string, m *api.When, yes, noBackup bool) (_ restored, err error) {
 	from := api.ResourceName(args[0])
 	if m == nil && len(args) == 1 {
-		if m, err = afterLoss(ctx, r.rack, r.app, from); err != nil {
+		if m, err = afterLoss(ctx, r.rack, r.app, from, r.into); err != nil {
 			return restored{}, err
 		}
 	}
