@@ -68,7 +68,7 @@ func (r *rack) start(s *server) {
 	r.t.Helper()
 	var err error
 	s.Store, err = New(Config{
-		Dir: s.dir, Key: Key{1}, Client: http.DefaultClient,
+		Dir: s.dir, Key: Key{1}, Client: r.client(),
 		Term:    func() (uint64, bool) { return s.term.Load(), s.leads.Load() },
 		Folders: func() ([]bucket.Folder, error) { return *r.folders.Load(), nil },
 		Peers: func() (peers []Peer, _ error) {
@@ -210,4 +210,11 @@ func damage(t *testing.T, s *server, name string, percent int) {
 func objectOf(s *server, name string) string {
 	e, _ := s.lookUp(name)
 	return "rack/" + e.id.String()
+}
+
+// client returns a client with connections of its own, which end with the test.
+func (r *rack) client() *http.Client {
+	c := &http.Client{Transport: &http.Transport{}}
+	r.t.Cleanup(c.CloseIdleConnections)
+	return c
 }
