@@ -289,7 +289,7 @@ func TestAKilledBackend(t *testing.T) {
 		t.Fatalf("900 MB fit into 128: %s", said)
 	}
 	w.info(w.app, "database", api.PartKilled, "raise the option mem")
-	contains(t, "events", w.Must("events", "--last", "20", "-a", w.app), "process.oom")
+	contains(t, "events", w.Must("events", "--last", "20", "-a", w.app), "service.oom")
 	if w.server() != server {
 		t.Error("the database was replaced")
 	}

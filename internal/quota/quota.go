@@ -45,7 +45,8 @@ type record struct {
 const ours = 1 << 30
 
 func control(dir *os.File, command uintptr, project uint32, data unsafe.Pointer) error {
-	_, _, errno := unix.Syscall6(unix.SYS_QUOTACTL_FD, dir.Fd(), command<<8|projects, uintptr(project), uintptr(data), 0, 0)
+	_, _, errno := unix.Syscall6(unix.SYS_QUOTACTL_FD,
+		dir.Fd(), command<<8|projects, uintptr(project), uintptr(data), 0, 0)
 	if errno != 0 {
 		return errno
 	}

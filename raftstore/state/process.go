@@ -154,7 +154,7 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	c.replaceProcess(p, &next)
 	c.noteVolumes(&p.Observed, &next)
 	if killed := status.Killed(); killed != "" && killed != p.Observed.Killed() && c.Format() >= FormatVolumes {
-		c.event("process.oom", p.App, string(p.ID), killed)
+		c.event("service.oom", p.App, p.Key().String(), string(p.ID)+": "+killed)
 	}
 	switch {
 	case c.unheard:

@@ -125,7 +125,8 @@ func (r *Runner) pause(ctx context.Context, record *api.VolumeRecord) (*api.Proc
 			return nil, errors.New(loss.Cause)
 		}
 		for p := range v.LiveOf(record.Key()) { // the pause has told all copies before it to stop
-			if now.Isolated() && p.Kind == api.KindService && p.Desired == api.DesiredRun && p.Observed.State == api.StateRunning {
+			if now.Isolated() && p.Kind == api.KindService && p.Desired == api.DesiredRun &&
+				p.Observed.State == api.StateRunning {
 				return p, nil
 			}
 		}

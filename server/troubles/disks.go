@@ -68,9 +68,10 @@ func storageTrouble(spec *api.ServiceSpec, v oversized) api.Trouble {
 			"filling": " has filled most of its storage", "full": " has filled its storage",
 			"oversized": " takes more than its storage",
 		}[v.State()],
-		Evidence: []string{fmt.Sprintf("it takes %s on node %s, and its storage is %s", v.Size, nodeName(v.node), v.Reserved)},
-		Next:     []string{next},
-		Advice:   "Raise its storage in the manifest and deploy, or delete data.",
+		Evidence: []string{fmt.Sprintf("it takes %s on node %s, and its storage is %s",
+			v.Size, nodeName(v.node), v.Reserved)},
+		Next:   []string{next},
+		Advice: "Raise its storage in the manifest and deploy, or delete data.",
 	}
 	if v.Limited {
 		t.Evidence = append(t.Evidence, "that is a limit: writes beyond it fail")
