@@ -271,7 +271,7 @@ func storageKeys() Keys {
 		"configMounts":  listOf(configMount()).v3(),
 		"secrets":       secrets.slipwayOnly(),
 		"stateful":      flag().v3(),
-		"storage":       amount("GB", 1, 1_000_000).slipwayOnly(),
+		"storage":       amount(" of GB", 1, 1_000_000).slipwayOnly(),
 		"backups":       whole(0, 100).slipwayOnly(),
 	}
 }
