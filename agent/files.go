@@ -33,7 +33,11 @@ func (a *Agent) endFileJobs() {
 			a.log.Warn("process not thawed", "process", id, "err", err)
 		}
 	}
-	for _, dir := range a.files.Leftovers() {
+	dirs, err := a.files.Leftovers()
+	if err != nil {
+		a.log.Error("interrupted restore of a path not undone", "err", err)
+	}
+	for _, dir := range dirs {
 		a.streams.Go(func() {
 			if err := os.RemoveAll(dir); err != nil {
 				a.log.Warn("files of an interrupted job not removed", "err", err)

@@ -99,6 +99,11 @@ func TestStorageIsALimit(t *testing.T) {
 			l.writes("more", 1, true)
 			l.starts(20, 20, "")
 			other.starts(20, 20, "")
+			staged := filepath.Join(node, "staged") // as in the restore of one path
+			if err := errors.Join(os.Mkdir(staged, 0o700), quota.Join(staged, l.dir), os.WriteFile(staged+"/a", nil, 0o600),
+				os.Rename(staged+"/a", l.dir+"/a")); err != nil {
+				t.Fatal(err)
+			}
 			l.writes("fits", 4, true)
 			l.starts(20, 20, "filling")
 			l.writes("too much", 4, false)

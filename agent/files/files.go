@@ -56,15 +56,22 @@ func New(cfg Config) *Node {
 // volumes, so that files can be renamed into these. No app has such a name.
 const workPrefix = "@work-"
 
-// Leftovers returns the directories of the jobs of an earlier agent, for the caller to remove. Call it before Serve.
-func (n *Node) Leftovers() (dirs []string) {
+// Leftovers returns the directories of the jobs of an earlier agent, for the caller to remove. It first undoes a swap
+// that was left half done, and leaves out a directory for which that fails. Call it before Serve.
+func (n *Node) Leftovers() (dirs []string, failed error) {
 	entries, _ := os.ReadDir(n.cfg.Dir) // without it there are none
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), workPrefix) {
-			dirs = append(dirs, filepath.Join(n.cfg.Dir, e.Name()))
+		if !strings.HasPrefix(e.Name(), workPrefix) {
+			continue
+		}
+		dir := filepath.Join(n.cfg.Dir, e.Name())
+		if err := n.settle(dir); err != nil {
+			failed = errors.Join(failed, err)
+		} else {
+			dirs = append(dirs, dir)
 		}
 	}
-	return dirs
+	return dirs, failed
 }
 
 // job is one request in progress.
@@ -93,7 +100,12 @@ func (n *Node) Serve(ctx context.Context, open *pb.Open, frames filetree.Frames)
 	if j.work, err = os.MkdirTemp(n.cfg.Dir, workPrefix); err != nil {
 		return explain(err)
 	}
-	defer func() { err = explain(errors.Join(err, os.RemoveAll(j.work))) }()
+	defer func() {
+		if !unsettled(j.work) {
+			err = errors.Join(err, os.RemoveAll(j.work))
+		}
+		err = explain(err)
+	}()
 	j.conn = filetree.NewConn(frames)
 	defer j.conn.Close()
 	return run(ctx)

@@ -14,10 +14,14 @@ import (
 
 	"slipway/api"
 	"slipway/internal/filetree"
+	"slipway/internal/quota"
 )
 
 // How much of the disk must stay free, in percent. A proof must not make it nearly full, as data that are needed may.
 const spareForProof, spareForData = 10, 1
+
+// stagedName is that of the directory into which stage unpacks.
+const stagedName = "files"
 
 // prove restores a backup beside the volumes.
 func (j *job) prove(ctx context.Context) error {
@@ -36,9 +40,15 @@ func (j *job) stage(ctx context.Context, spare uint64) (dir string, err error) {
 	if err := j.expectRoom(spare); err != nil {
 		return "", err
 	}
-	dir = filepath.Join(j.work, "files")
+	dir = filepath.Join(j.work, stagedName)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return "", err
+	}
+	if j.Job == filetree.Replace { // nothing can be renamed from one project of a quota into another
+		volume, _, _ := strings.Cut(j.Path, "/")
+		if err := quota.Join(dir, filepath.Join(j.dir, volume)); err != nil {
+			return "", err
+		}
 	}
 	return dir, j.unpack(ctx, dir)
 }
@@ -181,7 +191,7 @@ func (j *job) replace(ctx context.Context) error {
 		err = j.awaitUnused(ctx)
 	}
 	if err == nil {
-		err = j.exchange(staged, swapWithCompanions)
+		err = j.exchange(staged, j.swapWithCompanions)
 	}
 	if err != nil {
 		return err
@@ -214,36 +224,4 @@ func (j *job) exchange(staged string, swap func(from, to int, name string) error
 		return failed("replace", j.Path, err)
 	}
 	return unix.Fsync(to)
-}
-
-// swapWithCompanions swaps a name, and if it is that of a file, those that SQLite may have beside it.
-func swapWithCompanions(from, to int, name string) error {
-	var st unix.Stat_t
-	if err := unix.Fstatat(from, name, &st, unix.AT_SYMLINK_NOFOLLOW); err != nil {
-		return err
-	}
-	if st.Mode&unix.S_IFMT != unix.S_IFREG {
-		return swap(from, to, name)
-	}
-	for _, other := range filetree.Companions(name) {
-		if err := swap(from, to, other); err != nil && !errors.Is(err, unix.ENAMETOOLONG) {
-			return err
-		}
-	}
-	return swap(from, to, name)
-}
-
-// swap exchanges what two directories have under a name. Either may have nothing.
-func swap(a, b int, name string) error {
-	err := unix.Renameat2(a, name, b, name, unix.RENAME_EXCHANGE)
-	if errors.Is(err, unix.ENOENT) {
-		err = unix.Renameat2(a, name, b, name, unix.RENAME_NOREPLACE)
-	}
-	if errors.Is(err, unix.ENOENT) {
-		err = unix.Renameat2(b, name, a, name, unix.RENAME_NOREPLACE)
-	}
-	if errors.Is(err, unix.ENOENT) {
-		return nil
-	}
-	return err
 }

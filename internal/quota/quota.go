@@ -123,6 +123,29 @@ func Set(dir string, limit api.Bytes) error {
 	return nil
 }
 
+// Join puts an empty directory into the project of another, if that has one. What is created in it then counts towards
+// the limit of the other, and can be renamed into it.
+func Join(dir, other string) error {
+	f, err := os.Open(other)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var a attributes
+	if ioctl(f, getAttributes, &a) != nil || a.project == 0 { // not every file system has projects
+		return nil
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if err := label(root, a.project); err != nil {
+		return fmt.Errorf("project quota of %s: %w", dir, err)
+	}
+	return nil
+}
+
 // projectFor returns the project of a directory, or one without files and without a limit.
 func projectFor(dir *os.File) (uint32, error) {
 	var a attributes
