@@ -152,10 +152,13 @@ func (c *change) checkAppBackup(a *api.App, set *api.BackupSet, databases []*api
 type appBackupKind struct{ kept, before, clone bool }
 
 // forgetOldAppBackups deletes the oldest backups of a whole app. Only one that can be restored pushes out others that
-// can. One that a restore needs stays, also while the data that it replaces are being saved.
+// can. The newest proved one stays. So does one that a restore needs, also while the data that it replaces are being
+// saved.
 func (c *change) forgetOldAppBackups(app api.AppName) {
 	all, newer := c.AppBackups(app), map[appBackupKind]int{}
-	for _, b := range all {
+	proved := slices.IndexFunc(all,
+		func(b api.AppBackup) bool { return b.Status == api.BackupProved && b.Before == "" && b.Clone == "" })
+	for i, b := range all {
 		kind, keep := appBackupKind{b.Status.Kept(), b.Before != "", b.Clone != ""}, api.AppBackupsKept
 		if !kind.kept || kind.clone {
 			keep = 2
@@ -163,7 +166,7 @@ func (c *change) forgetOldAppBackups(app api.AppName) {
 		if b.Status == api.BackupRunning {
 			continue
 		}
-		if newer[kind]++; newer[kind] > keep && b.ID != all[0].Before && !c.appBackupInRestore(&b) {
+		if newer[kind]++; newer[kind] > keep && i != proved && b.ID != all[0].Before && !c.appBackupInRestore(&b) {
 			c.forgetAppBackup(&b)
 		}
 	}

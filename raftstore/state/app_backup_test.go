@@ -139,3 +139,18 @@ func TestOnlyANewCloneGetsTheBackupOfAnother(t *testing.T) {
 	w.must(CreateApp{App: api.App{Name: "other", Origin: "shop"}})
 	w.refuses(BeginAppRestore{App: "other", From: "shop", Backup: "K1", Suffixes: []string{"a", "b"}}, "only a new clone")
 }
+
+func TestTheLastProvedAppBackupStays(t *testing.T) {
+	w := newWholeApp(t)
+	w.backUp("K0", api.BackupProved)
+	for i := range api.AppBackupsKept + 1 {
+		w.backUp(api.BackupID(fmt.Sprint("U", i)), api.BackupUntried)
+	}
+	if _, err := w.View().AppBackup("shop", "K0"); err != nil || len(w.View().AppBackups("shop")) != api.AppBackupsKept+1 {
+		t.Fatalf("after untried ones: %+v", w.View().AppBackups("shop"))
+	}
+	w.backUp("K1", api.BackupProved)
+	if _, err := w.View().AppBackup("shop", "K0"); err == nil {
+		t.Error("it stays after another proved one")
+	}
+}

@@ -223,7 +223,8 @@ func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 		return
 	}
 	for b := range c.Builds(a.Name) {
-		if builds[b.ID] && b.Status.Ended() {
+		needed := slices.ContainsFunc(volumes, func(r *api.VolumeRecord) bool { return runsFrom(r, b.ID) })
+		if (builds[b.ID] || needed) && b.Status.Ended() {
 			d.Builds = append(d.Builds, *b)
 		}
 	}

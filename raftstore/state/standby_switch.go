@@ -67,6 +67,10 @@ func switchWord(s *api.Switch) string {
 }
 
 func (cmd ForceFailover) change(c *change, r *api.VolumeRecord) *api.Error {
+	if r.Isolated() { // a standby would be open to clients, and what they write would not be copied
+		return api.Errorf(api.CodeConflict,
+			"%s is being upgraded, so nothing was forced; wait for that: slipway volumes -a %s", r.Name(), r.App)
+	}
 	if _, serves := c.Serving(r); serves {
 		return api.Errorf(api.CodeConflict,
 			"the primary of %s serves, so nothing was forced; to let a standby take over without a loss: slipway restart %s -a %s",

@@ -25,6 +25,8 @@ type (
 		App    api.AppName
 		Volume api.VolumeID
 		Backup api.VolumeBackup
+		// Damaged has the earlier backups that were found to share its damage, each with what is wrong.
+		Damaged map[api.BackupID]string `json:",omitempty"`
 	}
 	// DropVolumeBackup deletes a backup. The files that only it needs are removed some hours later.
 	DropVolumeBackup struct {
@@ -151,6 +153,12 @@ func (c *change) endVolumeBackup(cmd EndVolumeBackup) *api.Error {
 		return api.Errorf(api.CodeConflict, "backup %s does not run", b.ID)
 	}
 	c.event("backup."+string(b.Status), r.App, r.Name(), b.Message)
+	for i := range r.Backups {
+		if earlier := &r.Backups[i]; earlier.Status.Kept() && cmd.Damaged[earlier.ID] != "" {
+			earlier.Status, earlier.Message = api.BackupDamaged, cmd.Damaged[earlier.ID]
+			c.event("backup.damaged", r.App, r.Name(), fmt.Sprintf("the earlier backup %s: %s", earlier.ID, earlier.Message))
+		}
+	}
 	c.forgetOldVolumeBackups(&r)
 	c.saveVolume(r)
 	if b.Set != nil {

@@ -212,6 +212,17 @@ func (v *View) UsersOf(r *api.VolumeRecord) (users []*api.Process) {
 	return users
 }
 
+// Unwanted reports whether no copy should run on the volumes of a record now.
+func (v *View) Unwanted(r *api.VolumeRecord) bool {
+	wanted := 0
+	if s, ok := v.Service(r.Key()); ok {
+		for _, w := range s.Want {
+			wanted += w.Count
+		}
+	}
+	return wanted < r.Slot
+}
+
 // NoPause returns what must end before the copies that use a record are stopped; "" for nothing. Nobody starts a
 // one-off, timer or hook again, so these are not interrupted.
 func (v *View) NoPause(r *api.VolumeRecord) string {

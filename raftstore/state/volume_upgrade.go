@@ -75,13 +75,18 @@ func (v *View) VersionOf(p *api.Process) api.DatabaseVersion {
 // needsBuild reports whether the data of a database need the image of a build.
 func (v *View) needsBuild(b *api.Build) bool {
 	for r := range v.volumes.Values(string(b.App) + "/") {
-		has := func(d *api.DatabaseVersion) bool { return d != nil && d.Build == b.ID }
-		if has(r.Version) || r.Restoring() && r.Restore.Upgrade != nil && has(&r.Restore.Upgrade.To) ||
-			slices.ContainsFunc(r.Older, func(g api.Generation) bool { return has(g.Version) }) {
+		if runsFrom(r, b.ID) {
 			return true
 		}
 	}
 	return false
+}
+
+// runsFrom reports whether a generation of a record needs the image of a build.
+func runsFrom(r *api.VolumeRecord, build api.BuildID) bool {
+	has := func(d *api.DatabaseVersion) bool { return d != nil && d.Build == build }
+	return has(r.Version) || r.Restoring() && r.Restore.Upgrade != nil && has(&r.Restore.Upgrade.To) ||
+		slices.ContainsFunc(r.Older, func(g api.Generation) bool { return has(g.Version) })
 }
 
 // database returns a copy of the record of a resource that is deployed and has data, and its spec.

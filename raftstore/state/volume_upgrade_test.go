@@ -162,3 +162,41 @@ func TestPasswordsMoveForward(t *testing.T) {
 	s.refuses(BeginPassword{Key: database, Number: 2}, "is being changed")
 	s.must(BeginPassword{Key: database, Number: 3})
 }
+
+// TestAnUndeletedDatabaseHasItsImages: no release names the build of an upgrade.
+func TestAnUndeletedDatabaseHasItsImages(t *testing.T) {
+	s, running := shopWith15(t)
+	node := api.NodeID("n1")
+	for _, build := range []api.BuildID{"B17", "B18"} {
+		fills, end := s.beginUpgrade(build, "postgres:"+string(build[1:]))
+		s.must(PauseDatabase{App: "shop", Volume: end.Volume, Generation: end.Generation})
+		s.end(running)
+		running = s.startDatabase(node)
+		s.end(fills)
+		s.must(end)
+		s.end(running)
+		node = "n2"
+		running = s.startDatabase(node)
+	}
+	s.must(DeleteApp{App: "shop"})
+	s.end(running)
+	s.must(Reap{Apps: []api.AppName{"shop"}}, UndeleteApp{App: "shop", Deployment: "DBACK"})
+	for _, build := range []api.BuildID{"B17", "B18"} {
+		if _, ok := s.View().Build(build); !ok {
+			t.Errorf("build %s is gone", build)
+		}
+	}
+}
+
+func TestNoStandbyTakesOverDuringAnUpgrade(t *testing.T) {
+	s := durable(t)
+	s.must(BeginUpgrade{Key: database, Suffix: "up", Build: api.Build{
+		ID: "BUP", App: "shop", Options: api.BuildOptions{Upgrades: "db"},
+		Services: []api.ServiceSpec{{Image: "postgres:18"}},
+	}})
+	r := s.record(database)
+	s.must(PauseDatabase{App: "shop", Volume: r.ID, Generation: r.Restore.Into.Number})
+	s.end(r.Replication.Primary)
+	s.refuses(BeginSwitch{Database: s.database()}, "is being upgraded")
+	s.refuses(ForceFailover{s.database()}, "is being upgraded")
+}

@@ -44,7 +44,36 @@ func (r *runner) runBackup(ctx context.Context, record *api.VolumeRecord) {
 	if err != nil {
 		b.Status, b.Message, b.Ended = api.BackupFailed, failure(err), r.Now()
 	}
-	r.end(ctx, state.EndVolumeBackup{App: record.App, Volume: record.ID, Backup: b})
+	end := state.EndVolumeBackup{App: record.App, Volume: record.ID, Backup: b}
+	if b.Status == api.BackupDamaged {
+		end.Damaged = r.shelf(record.ID).alsoDamaged(ctx, record, b.ID)
+	}
+	r.end(ctx, end)
+}
+
+// alsoDamaged reads the backups that share a pack with a damaged one, and returns what is wrong with each.
+func (s shelf) alsoDamaged(ctx context.Context, record *api.VolumeRecord, id api.BackupID) map[api.BackupID]string {
+	suspects, found := map[filetree.PackID]bool{}, map[api.BackupID]string{}
+	damaged, unknown := s.read(ctx, id)
+	if unknown == nil {
+		for _, pack := range damaged.Packs {
+			suspects[pack] = true
+		}
+	}
+	suspect := func(pack filetree.PackID) bool { return unknown != nil || suspects[pack] }
+	for _, b := range record.Backups {
+		if !b.Status.Kept() {
+			continue
+		}
+		d, err := s.read(ctx, b.ID)
+		if err == nil && slices.ContainsFunc(d.Packs, suspect) {
+			err = s.check(ctx, d)
+		}
+		if filetree.IsDamaged(err) {
+			found[b.ID] = failure(err)
+		}
+	}
+	return found
 }
 
 // create stores what has changed in the volumes of a record, and their list.

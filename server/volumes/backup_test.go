@@ -263,3 +263,28 @@ func TestAFreezeHasALimit(t *testing.T) {
 		t.Errorf("frozen %d times, thawed %d times: %+v", frozen, len(thawed), b)
 	}
 }
+
+// TestDamageCountsForEachBackupThatHasIt: a restore then takes the newest one without it.
+func TestDamageCountsForEachBackupThatHasIt(t *testing.T) {
+	t.Parallel()
+	r := newRack(t)
+	r.lead()
+	r.write("a", noise(1, 1000))
+	want, whole, good := picture(t, r.data()), r.backUp(api.BackupProved), map[string]bool{}
+	for name := range r.vault.files {
+		good[name] = true
+	}
+	r.write("b", noise(2, 1000))
+	shares := r.backUp(api.BackupProved)
+	for name, contents := range r.vault.files {
+		if strings.Contains(name, "/packs/") && !good[name] {
+			contents[500]++
+		}
+	}
+	r.backUp(api.BackupDamaged)
+	if now := r.record(); now.Backup(shares.ID).Status != api.BackupDamaged || now.NewestBackup().ID != whole.ID {
+		t.Fatalf("the backups are %+v", now.Backups)
+	}
+	r.restore()
+	r.equals(want)
+}
