@@ -40,7 +40,7 @@ func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.D
 	}
 	list := []api.VolumeStatus{}
 	for _, record := range v.Volumes(a.Name) {
-		one := api.VolumeStatus{VolumeRecord: *publicRecord(record), Loss: v.LossOf(record), Idle: isIdle(v, record)}
+		one := api.VolumeStatus{VolumeRecord: *publicRecord(record), Loss: v.LossOf(record), Idle: v.Unwanted(record)}
 		one.Older = slices.DeleteFunc(slices.Clone(one.Older), func(g api.Generation) bool { return v.Removed(g.Node) })
 		for p := range v.LiveOf(record.Key()) {
 			one.Ready = one.Ready ||

@@ -85,6 +85,8 @@ func (s *step) empty(m *pools.Machine, n *api.Node) {
 		s.move(m, pools.Ready, "", "it keeps its data: %s", why)
 	case m.Phase == pools.Cordoned && !live:
 		s.move(m, pools.Drained, "", "%s", m.Reason)
+	case m.Phase == pools.Drained && !live && n.Ending == "" && s.holdsData(n.ID):
+		s.move(m, pools.Ready, "", "it has data that the drain has left behind, and that may still be needed")
 	case m.Phase == pools.Drained && !live && s.since(m.Since) >= settle && !s.many() && !s.serves(m):
 		s.move(m, pools.Removing, Remove, "%s", m.Reason)
 	}
