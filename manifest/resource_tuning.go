@@ -46,7 +46,7 @@ func Isolated(kind string, command []string) []string {
 	b := resourceTemplates[kind]
 	command = slices.Clip(command)
 	for _, s := range map[string][][2]string{
-		"postgres": {{"listen_addresses", "127.0.0.1"}},
+		"postgres": {{"listen_addresses", "127.0.0.1"}, {"max_worker_processes", "0"}}, // no subscriptions or jobs
 		"mysql":    {{"bind-address", "127.0.0.1"}, {"loose-mysqlx", "OFF"}, {"event-scheduler", "OFF"}},
 		"redis":    {{"bind", "127.0.0.1"}, {"maxmemory", "0"}, {"repl-diskless-sync-delay", "0"}},
 	}[b.scheme] {

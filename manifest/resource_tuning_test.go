@@ -80,3 +80,13 @@ func TestBadSettings(t *testing.T) {
 		}
 	}
 }
+
+// TestAnIsolatedPostgresRunsNoWorkers: what a subscription applied during an upgrade would be lost. The last flag wins.
+func TestAnIsolatedPostgresRunsNoWorkers(t *testing.T) {
+	for _, kind := range []string{"postgres", "postgis"} {
+		got := Isolated(kind, []string{"postgres", "-c", "max_worker_processes=16"})
+		if slices.Index(got, "max_worker_processes=0") < slices.Index(got, "max_worker_processes=16") {
+			t.Errorf("%s starts with %q", kind, got)
+		}
+	}
+}

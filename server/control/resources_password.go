@@ -140,7 +140,7 @@ func (s *Server) renewInfo(v *state.View, a *api.App, info *api.ResourceInfo) er
 		if err != nil {
 			return err
 		}
-		info.URL = manifest.NewRenewal(&logins, r.Password.Phase).Text(info.URL)
+		renewURLs(info, manifest.NewRenewal(&logins, r.Password.Phase))
 		if r.App == a.Name && r.Service == info.Service {
 			info.Password = publicRecord(r).Password
 		}
@@ -154,6 +154,11 @@ func (s *Server) renewInfo(v *state.View, a *api.App, info *api.ResourceInfo) er
 		}
 	}
 	return nil
+}
+
+// renewURLs puts the present login into the URLs of a resource.
+func renewURLs(info *api.ResourceInfo, renew manifest.Renewal) {
+	info.URL, info.ReadURL = renew.Text(info.URL), renew.Text(info.ReadURL)
 }
 
 // publicRecord returns a record without its secrets.

@@ -81,14 +81,3 @@ func (s *Server) MoveVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Docum
 	}
 	return document(s.changeVolume(ctx, req, r, cmd))
 }
-
-// isIdle reports whether no copy should run on the volumes of a record.
-func isIdle(v *state.View, r *api.VolumeRecord) bool {
-	wanted := 0
-	if s, ok := v.Service(r.Key()); ok {
-		for _, w := range s.Want {
-			wanted += w.Count
-		}
-	}
-	return wanted < r.Slot
-}

@@ -99,6 +99,9 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	tune(&a, mine.Command)
 	isolate(v, p, &a)
 	if p.Rehearses() != "" {
+		if err := hideLogins(v, app, &a, open); err != nil {
+			return api.Assignment{}, err
+		}
 		if err := rehearse(&a, p, secret.Resources); err != nil {
 			return api.Assignment{}, err
 		}

@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"maps"
 	"slices"
 
 	"slipway/api"
@@ -31,10 +30,33 @@ func renewLogins(v *state.View, app *api.App, a *api.Assignment, env map[string]
 			}
 			return r.App != a.App || api.ResourceName(name).Service() != r.Service
 		}))
-		a.Secrets, a.Configs, a.Moments = renew.Values(a.Secrets), renew.Values(a.Configs), maps.Clone(a.Moments)
-		for moment, command := range a.Moments {
-			a.Moments[moment] = renew.Texts(command)
+		renewRest(a, renew)
+	}
+	return nil
+}
+
+// renewRest renews the logins in the files of a process, and in the commands beside its main one.
+func renewRest(a *api.Assignment, renew manifest.Renewal) {
+	a.Secrets, a.Configs, a.Moments = renew.Values(a.Secrets), renew.Values(a.Configs), mapValues(a.Moments, renew.Texts)
+}
+
+// hideLogins gives a process of a rehearsal the login of the copies in the place of each that a resource of its app has
+// had. A copy knows only the first user.
+func hideLogins(v *state.View, app *api.App, a *api.Assignment, open secrets) error {
+	for r := range v.PasswordsFor(app) {
+		if r.App != a.App { // it has no copy
+			continue
 		}
+		logins, err := open.Logins(r)
+		if err != nil {
+			return err
+		}
+		first := manifest.FirstLogin(r.Resource, a.Env[api.RehearsalPassword])
+		renew := manifest.NewRenewal(&api.Logins{
+			Former: logins.Passwords(), Old: manifest.NextLogin(r.Resource, first, first.Password), New: first,
+		}, api.PasswordDone)
+		a.Env, a.Command = renew.Env(a.Env, nil), renew.Texts(a.Command)
+		renewRest(a, renew)
 	}
 	return nil
 }

@@ -30,6 +30,7 @@ func addStandby(v *state.View, p *api.Process, a *api.Assignment) {
 	}
 	if status == api.StandbyCloning {
 		a.VolumeState.Used = nil
+		a.Ask.Disk = 0 // no limit: the primary may have outgrown its storage, and an empty directory would get it
 	}
 	a.Command = standbys.Command(status, a.Command)
 }

@@ -27,10 +27,11 @@ type Facts struct {
 	Uses func(p *api.Process) bool
 }
 
-// Server returns the copy of a resource that accepts connections; nil if there is none.
+// Server returns the copy of a resource that accepts connections; nil if there is none. One that is held may still be
+// a standby, which refuses to write.
 func Server(v *state.View, r *api.VolumeRecord) *api.Process {
 	for p := range v.LiveOf(r.Key()) {
-		if p.Kind == api.KindService && p.Desired == api.DesiredRun && p.Observed.Health == api.HealthHealthy {
+		if p.Kind == api.KindService && p.Desired == api.DesiredRun && !p.Held && p.Observed.Health == api.HealthHealthy {
 			return p
 		}
 	}
