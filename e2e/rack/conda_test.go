@@ -20,8 +20,9 @@ var conda = flag.String("conda", "", "run the tests with other versions of datab
 // mysqlEntry does for MySQL what the entrypoint of the official image does.
 const mysqlEntry = `#!/bin/sh
 set -e
+case $1 in -*) ;; *) exec "$@" ;; esac
 mkdir -p /run/mysqld && chown -R mysql /run/mysqld /var/lib/mysql
-set -- --no-defaults --user=mysql --datadir=/var/lib/mysql --socket=/run/mysqld/mysqld.sock --skip-name-resolve "$@"
+set -- --no-defaults --user=mysql --datadir=/var/lib/mysql --skip-name-resolve "$@"
 if [ ! -d /var/lib/mysql/mysql ]; then
 	cat >/run/mysqld/first.sql <<END
 ALTER USER root@localhost IDENTIFIED BY '$MYSQL_ROOT_PASSWORD';
