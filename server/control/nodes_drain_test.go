@@ -112,8 +112,8 @@ func TestPlanDrain(t *testing.T) {
 	}
 	want := []string{
 		"big1 nowhere, downtime false 0s: it keeps running here until another node has room; 1 waiting: not enough memory on 2 nodes (needs 2 GiB, largest free 1.7 GiB); 1 node is draining",
-		"data1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; ",
-		"db1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; ",
+		"data1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; volumes move when the upgrade of the rack is finished: slipway rack upgrade --finish; ",
+		"db1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; volumes move when the upgrade of the rack is finished: slipway rack upgrade --finish; ",
 		"first1 elsewhere, downtime false 0s: ; ",
 		"going1 nowhere, downtime false 0s: it is already stopping; ",
 		"last1 elsewhere, downtime true 14s: deployment.minimum allows it to stop before its replacement starts, and there is no other copy; ",

@@ -137,7 +137,7 @@ func (s CLI) appBackupsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "backups [NAME]", Names: shell.AppNames, Short: "List the backups of a whole app", Args: shell.Between(0, 1),
 		Long:    "List the backups that `slipway apps backup` and `slipway apps restore` have made, newest first.",
-		Example: "  slipway apps backups shop", Run: s.withApp(s.listAppBackups),
+		Example: "  slipway apps backups -a shop", Run: s.withApp(s.listAppBackups),
 	})
 	c.AddCommand(s.NewCommand(shell.Command{
 		Use: "delete BACKUP", Short: "Delete a backup of a whole app", Args: shell.Between(1, 1),

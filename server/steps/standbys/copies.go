@@ -3,6 +3,7 @@ package standbys
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -100,6 +101,7 @@ func (p *pass) repair() state.Command {
 				p.in.Now.Sub(at.moved) > stuckMax && p.in.Now.Sub(c.answered) > stuckMax {
 				reason = "it cannot follow the primary"
 			}
+		case strings.Contains(strings.ToLower(state.LastWords(q)), "no space left"): // a clone needs no less
 		case state.Crashed(q) && s.Failures+1 >= failuresMax &&
 			p.v.SameProcesses(q.Release, primary.Release, q.Service):
 			reason = state.LastWords(q)
