@@ -73,6 +73,7 @@ audit:
 
 ## install: what a node and the tests need, on Debian and Ubuntu; elsewhere the list of what is missing
 install: node browser bin/tools/promtool
+	@scripts/install.sh sqlite3
 
 # It runs the tests of the alerts.
 bin/tools/promtool:
@@ -80,7 +81,7 @@ bin/tools/promtool:
 
 ## node: what a node needs
 node:
-	@scripts/install.sh containerd runc nft ip busybox tini-static curl jq sqlite3
+	@scripts/install.sh containerd runc nft ip busybox tini-static curl jq
 
 ## browser: what looks at the web console in tests: Chromium, and axe-core from npm, kept in .axe
 browser: .axe/axe.min.js
@@ -197,6 +198,7 @@ recoveries: node
 
 ## data: the long tests of what keeps data safe, on real databases
 data: node
+	@scripts/install.sh sqlite3
 	$(GO) test -count=1 -timeout 30m -v ./server/wal -args -archives
 	$(GO) test -count=1 -timeout 30m -v -run TestAMigrationIsUndone ./e2e/rack -args -archives
 	$(GO) test -count=1 -timeout 60m -v -run TestVolumesLeaveTheirNode ./e2e/cluster -args -volumes
