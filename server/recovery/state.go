@@ -82,7 +82,8 @@ func (s *session) save(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer pause(ctx, 10*time.Since(began), nil) // a large rack that never rests must not spend its time on this
+	rest := 10 * time.Since(began) // a large rack that never rests must not spend its time on this
+	defer pause(ctx, rest, nil)
 	name, sum := stored{v.Index(), now.Truncate(time.Millisecond), api.RecoveryKeyID(recipient)}, sha256.Sum256(sealed)
 	if err := s.at.states().Put(ctx, name.String(), bytes.NewReader(sealed), int64(len(sealed))); err != nil {
 		return err

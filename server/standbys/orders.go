@@ -67,7 +67,7 @@ func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer
 // functions has what role.sh calls for each kind of order.
 var functions = map[standbys.Kind]string{
 	standbys.Reach: `pg_isready -q -t 3 -h "$primary"`,
-	standbys.Lead: "lead", standbys.Follow: "follow", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
+	standbys.Lead:  "lead", standbys.Follow: "follow", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
 }
 
 // run carries out an order with a script.
