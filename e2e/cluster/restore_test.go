@@ -280,6 +280,8 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 	})
 	r.mentions(restore(), "The restore goes on without it", "invalid page")
 	note("good") // and not what the first restore has saved
+	// Until the restored data have a base backup, a restore asks whether to do without what was written since.
+	r.Must("resources", "backup", "database", "--base", "-a", ledgerApp)
 
 	disk := filepath.Join(node.Data, "node", "volumes")
 	r.reboot(node, func() error { return os.Rename(disk, disk+".away") })

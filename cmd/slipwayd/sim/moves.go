@@ -33,7 +33,7 @@ func (w *World) followMoves(v *state.View, k api.ServiceKey) {
 				}
 			}
 		}
-		if r.Moving() && w.moves[data] == nil {
+		if r.Moving() && !r.Move.Switch && w.moves[data] == nil {
 			w.moves[data] = &move{w: w, record: r, data: data}
 			w.moves[data].later()
 		}

@@ -101,6 +101,11 @@ func (l *ledger) boot() {
 func (l *ledger) start(n *node, p *proc) {
 	if l.directories[p.generation] == nil {
 		l.directories[p.generation] = &directory{}
+		if r := recordOf(l.w.State.View()); r != nil && r.Move != nil && !r.Move.Switch && r.Move.Into.Number == p.generation {
+			moved := *l.directories[r.Older[0].Number] // it had no standby, so its files were copied
+			moved.wal = slices.Clone(moved.wal)
+			l.directories[p.generation] = &moved
+		}
 	}
 	s := &postgres{directory: l.directories[p.generation], id: p.a.Process, node: n, proc: p, senders: map[int32]int{}}
 	l.servers[s.id] = s
