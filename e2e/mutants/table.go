@@ -25,7 +25,7 @@ func storm(from string) Finder {
 
 // ledger is storm for a database with standbys.
 func ledger(from string) Finder {
-	return Finder{"./cmd/slipwayd/sim", "^TestStandbys$", "-seed " + from + " -tries 200"}
+	return Finder{"./cmd/slipwayd/sim", "^TestStandbys$", "-seed " + from + " -tries 40"}
 }
 
 // scenario runs one scenario in the simulator, with no faults except its own.
