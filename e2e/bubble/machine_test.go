@@ -28,14 +28,15 @@ import (
 
 // machine is one node. Its engine and its router outlive the agent, as on a real node.
 type machine struct {
-	rack   *rack
-	name   string
-	dir    string
-	boot   int
-	engine *fake.Engine
-	router *router
-	stop   func() // stops the agent; nil while none runs
-	line   line
+	routerMu sync.Mutex // guards router while the power goes off
+	rack     *rack
+	name     string
+	dir      string
+	boot     int
+	engine   *fake.Engine
+	router   *router
+	stop     func() // stops the agent; nil while none runs
+	line     line
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -150,7 +151,16 @@ func (m *machine) powerOff() {
 	for _, c := range list {
 		m.engine.KillShim(c.ID)
 	}
+	m.routerMu.Lock()
+	defer m.routerMu.Unlock()
 	m.router = newRouter()
+}
+
+// leadsTo reports whether the router sends requests to a process. The agents of other machines ask too.
+func (m *machine) leadsTo(id api.ProcessID) bool {
+	m.routerMu.Lock()
+	defer m.routerMu.Unlock()
+	return m.router.leadsTo(id)
 }
 
 func (m *machine) powerOn() {
@@ -188,7 +198,7 @@ type guarded struct {
 
 func (g guarded) Signal(ctx context.Context, id api.ProcessID, sig syscall.Signal) error {
 	for _, m := range g.m.rack.machines {
-		if m.router.leadsTo(id) {
+		if m.leadsTo(id) {
 			g.m.rack.t.Errorf("process %s gets %s while the router of %s leads to it", id, sig, m.name)
 		}
 	}
