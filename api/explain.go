@@ -89,6 +89,8 @@ type WhatIf struct {
 	Fits bool `json:"fits"`
 	// Services lists the services that the change affects.
 	Services []WhatIfService `json:"services"`
+	// Quota says why the team of the app would refuse the change; Fits is false then.
+	Quota string `json:"quota,omitempty"`
 }
 
 // WhatIfService is the simulated result for one service.

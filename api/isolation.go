@@ -46,7 +46,7 @@ type AllowRule struct {
 	Linked []AppName `json:"linked,omitempty"`
 	// Hidden is how many more apps belong in these lists, which the token may not see.
 	Hidden int `json:"hidden,omitempty"`
-	// By says what closes it: "manifest", "app" or "rack". It is "" in Network.Needed.
+	// By says what closes it: "manifest", "app", "rack" or "team". It is "" in Network.Needed.
 	By string `json:"by,omitempty"`
 }
 

@@ -77,9 +77,25 @@ type Token struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
 	Role    string    `json:"role"`           // admin, deployer, viewer; join-server, join-agent
-	Apps    []AppName `json:"apps,omitempty"` // empty is all apps
+	Apps    []AppName `json:"apps,omitempty"` // empty is all apps, unless it has Teams
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"`
 	// Deleted are those of Apps that were deleted. The token does not reach other apps that have their names now.
 	Deleted []AppName `json:"deleted,omitempty"`
+	// Teams are those whose apps it reaches in addition to Apps, and in which it can create apps.
+	Teams []TeamName `json:"teams,omitempty"`
+}
+
+// Limited reports whether the token is for some apps or teams only.
+func (t Token) Limited() bool { return len(t.Apps)+len(t.Teams) > 0 }
+
+// Scope names what a token is limited to: its apps, and its teams as "team NAME". It is empty for all apps.
+func (t Token) Scope() (names []string) {
+	for _, app := range t.Apps {
+		names = append(names, string(app))
+	}
+	for _, team := range t.Teams {
+		names = append(names, "team "+string(team))
+	}
+	return names
 }

@@ -385,6 +385,8 @@ type AutoCount struct {
 	Count  int       `json:"count"`
 	Reason string    `json:"reason"`
 	At     time.Time `json:"at"`
+	// Quota says why Count is lower than what the load requires; "" if it is not.
+	Quota string `json:"quota,omitzero" since:"12"`
 }
 
 // Scaled returns the current scale: the manifest's, with the count from autoscaling, unless a user has set an

@@ -31,6 +31,8 @@ type AppInfo struct {
 	Status     string       `json:"status"` // created, running, updating, rolling-back, failed, deleting
 	Release    ReleaseID    `json:"release"`
 	Deployment DeploymentID `json:"deployment,omitempty"`
+	// Team owns the app; "" for none.
+	Team TeamName `json:"team,omitempty"`
 	// ReleaseNumber is the number of Release: 4 for v4. Racks before 0.3 leave it out.
 	ReleaseNumber int `json:"release_number,omitempty"`
 	// Down are the services of a running app that should have copies, but of which none is ready or about to be.

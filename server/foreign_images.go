@@ -25,7 +25,7 @@ var (
 // leftByOthers reports whether a token for some apps asks for the repository of an app that does not exist now.
 func (s *Server) leftByOthers(who auth.Identity, repo string) bool {
 	_, exists := s.store.View().App(api.AppName(repo))
-	return len(who.Apps) > 0 && !shared(repo) && !exists
+	return who.Limited() && !shared(repo) && !exists
 }
 
 // foreignTag reports whether a tag names a build that the app of its repository does not have.
@@ -42,7 +42,7 @@ func (s *Server) foreignTag(repo, tag string) bool {
 func (s *Server) hideForeignTags(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, password, _ := r.BasicAuth()
-		if who, err := s.guard.Identify(password); err != nil || len(who.Apps) == 0 {
+		if who, err := s.guard.Identify(password); err != nil || !who.Limited() {
 			next.ServeHTTP(w, r)
 			return
 		}

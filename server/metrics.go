@@ -119,7 +119,7 @@ func (s *Server) authorizeMetrics(next http.Handler) http.Handler {
 func (s *Server) mayReadMetrics(r *http.Request) bool {
 	if secret, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
 		who, err := s.guard.Identify(strings.TrimSpace(secret))
-		return err == nil && who.Can(auth.RightRead) && len(who.Apps) == 0
+		return err == nil && who.Can(auth.RightRead) && !who.Limited()
 	}
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	ip := net.ParseIP(host)

@@ -17,8 +17,10 @@ func (c *Client) Tokens(ctx context.Context) ([]api.Token, error) {
 type NewToken struct {
 	Name string
 	Role string        // api.RoleAdmin, api.RoleDeployer or api.RoleViewer
-	Apps []api.AppName // empty means all apps
+	Apps []api.AppName // empty means all apps, unless it has Teams
 	Life time.Duration // 0 means that it never expires
+	// Teams are those whose apps it reaches in addition to Apps.
+	Teams []api.TeamName
 }
 
 // CreateToken creates a token and returns its secret, which cannot be shown again.
@@ -28,6 +30,12 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (token api.Token, 
 	}
 	for _, app := range t.Apps {
 		r.Apps = append(r.Apps, string(app))
+	}
+	for _, team := range t.Teams {
+		r.Teams = append(r.Teams, string(team))
+	}
+	if err := c.checkKnowsTeams(ctx, len(t.Teams) > 0); err != nil {
+		return api.Token{}, "", err
 	}
 	reply, err := c.rpc.CreateToken(ctx, r)
 	if err != nil {

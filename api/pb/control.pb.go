@@ -341,6 +341,7 @@ type AppRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // for calls that write
+	Team          string                 `protobuf:"bytes,3,opt,name=team,proto3" json:"team,omitempty"`                            // for CreateApp and MoveApp
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -389,6 +390,161 @@ func (x *AppRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *AppRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
+type ListTeamsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListTeamsRequest) Reset() {
+	*x = ListTeamsRequest{}
+	mi := &file_control_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListTeamsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListTeamsRequest) ProtoMessage() {}
+
+func (x *ListTeamsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListTeamsRequest.ProtoReflect.Descriptor instead.
+func (*ListTeamsRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{8}
+}
+
+type PutTeamRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Team          []byte                 `protobuf:"bytes,1,opt,name=team,proto3" json:"team,omitempty"` // api.Team
+	Create        bool                   `protobuf:"varint,2,opt,name=create,proto3" json:"create,omitempty"`
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutTeamRequest) Reset() {
+	*x = PutTeamRequest{}
+	mi := &file_control_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutTeamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutTeamRequest) ProtoMessage() {}
+
+func (x *PutTeamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutTeamRequest.ProtoReflect.Descriptor instead.
+func (*PutTeamRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *PutTeamRequest) GetTeam() []byte {
+	if x != nil {
+		return x.Team
+	}
+	return nil
+}
+
+func (x *PutTeamRequest) GetCreate() bool {
+	if x != nil {
+		return x.Create
+	}
+	return false
+}
+
+func (x *PutTeamRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type TeamRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Team          string                 `protobuf:"bytes,1,opt,name=team,proto3" json:"team,omitempty"`
+	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TeamRequest) Reset() {
+	*x = TeamRequest{}
+	mi := &file_control_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TeamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TeamRequest) ProtoMessage() {}
+
+func (x *TeamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TeamRequest.ProtoReflect.Descriptor instead.
+func (*TeamRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *TeamRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
+func (x *TeamRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type MetricsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`     // "" is all apps, and the rack
@@ -399,7 +555,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_control_proto_msgTypes[8]
+	mi := &file_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -411,7 +567,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[8]
+	mi := &file_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -424,7 +580,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{8}
+	return file_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MetricsRequest) GetApp() string {
@@ -454,7 +610,7 @@ type DomainsRequest struct {
 
 func (x *DomainsRequest) Reset() {
 	*x = DomainsRequest{}
-	mi := &file_control_proto_msgTypes[9]
+	mi := &file_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -466,7 +622,7 @@ func (x *DomainsRequest) String() string {
 func (*DomainsRequest) ProtoMessage() {}
 
 func (x *DomainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[9]
+	mi := &file_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -479,7 +635,7 @@ func (x *DomainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainsRequest.ProtoReflect.Descriptor instead.
 func (*DomainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{9}
+	return file_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DomainsRequest) GetApp() string {
@@ -522,7 +678,7 @@ type MoveDomainRequest struct {
 
 func (x *MoveDomainRequest) Reset() {
 	*x = MoveDomainRequest{}
-	mi := &file_control_proto_msgTypes[10]
+	mi := &file_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +690,7 @@ func (x *MoveDomainRequest) String() string {
 func (*MoveDomainRequest) ProtoMessage() {}
 
 func (x *MoveDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[10]
+	mi := &file_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +703,7 @@ func (x *MoveDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDomainRequest.ProtoReflect.Descriptor instead.
 func (*MoveDomainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{10}
+	return file_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MoveDomainRequest) GetApp() string {
@@ -585,7 +741,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_control_proto_msgTypes[11]
+	mi := &file_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -597,7 +753,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[11]
+	mi := &file_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -610,7 +766,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{11}
+	return file_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MoveResourceRequest) GetApp() string {
@@ -661,7 +817,7 @@ type ObjectRequest struct {
 
 func (x *ObjectRequest) Reset() {
 	*x = ObjectRequest{}
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -673,7 +829,7 @@ func (x *ObjectRequest) String() string {
 func (*ObjectRequest) ProtoMessage() {}
 
 func (x *ObjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -686,7 +842,7 @@ func (x *ObjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectRequest.ProtoReflect.Descriptor instead.
 func (*ObjectRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{12}
+	return file_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ObjectRequest) GetApp() string {
@@ -731,7 +887,7 @@ type PointRequest struct {
 
 func (x *PointRequest) Reset() {
 	*x = PointRequest{}
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +899,7 @@ func (x *PointRequest) String() string {
 func (*PointRequest) ProtoMessage() {}
 
 func (x *PointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +912,7 @@ func (x *PointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PointRequest.ProtoReflect.Descriptor instead.
 func (*PointRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{13}
+	return file_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PointRequest) GetApp() string {
@@ -808,7 +964,7 @@ type AppBackupRequest struct {
 
 func (x *AppBackupRequest) Reset() {
 	*x = AppBackupRequest{}
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +976,7 @@ func (x *AppBackupRequest) String() string {
 func (*AppBackupRequest) ProtoMessage() {}
 
 func (x *AppBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +989,7 @@ func (x *AppBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppBackupRequest.ProtoReflect.Descriptor instead.
 func (*AppBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{14}
+	return file_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AppBackupRequest) GetApp() string {
@@ -884,7 +1040,7 @@ type RestoreBackupRequest struct {
 
 func (x *RestoreBackupRequest) Reset() {
 	*x = RestoreBackupRequest{}
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -896,7 +1052,7 @@ func (x *RestoreBackupRequest) String() string {
 func (*RestoreBackupRequest) ProtoMessage() {}
 
 func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -909,7 +1065,7 @@ func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackupRequest.ProtoReflect.Descriptor instead.
 func (*RestoreBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{15}
+	return file_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RestoreBackupRequest) GetApp() string {
@@ -955,7 +1111,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1123,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1136,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{16}
+	return file_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *VolumeRequest) GetApp() string {
@@ -1040,7 +1196,7 @@ type RestoreVolumeRequest struct {
 
 func (x *RestoreVolumeRequest) Reset() {
 	*x = RestoreVolumeRequest{}
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1208,7 @@ func (x *RestoreVolumeRequest) String() string {
 func (*RestoreVolumeRequest) ProtoMessage() {}
 
 func (x *RestoreVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1065,7 +1221,7 @@ func (x *RestoreVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RestoreVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{17}
+	return file_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RestoreVolumeRequest) GetApp() string {
@@ -1124,7 +1280,7 @@ type UpgradeResourceRequest struct {
 
 func (x *UpgradeResourceRequest) Reset() {
 	*x = UpgradeResourceRequest{}
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1292,7 @@ func (x *UpgradeResourceRequest) String() string {
 func (*UpgradeResourceRequest) ProtoMessage() {}
 
 func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1305,7 @@ func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResourceRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeResourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{18}
+	return file_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpgradeResourceRequest) GetApp() string {
@@ -1200,7 +1356,7 @@ type ChangePasswordRequest struct {
 
 func (x *ChangePasswordRequest) Reset() {
 	*x = ChangePasswordRequest{}
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1368,7 @@ func (x *ChangePasswordRequest) String() string {
 func (*ChangePasswordRequest) ProtoMessage() {}
 
 func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1381,7 @@ func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePasswordRequest.ProtoReflect.Descriptor instead.
 func (*ChangePasswordRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{19}
+	return file_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ChangePasswordRequest) GetApp() string {
@@ -1264,7 +1420,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1276,7 +1432,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1289,7 +1445,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{20}
+	return file_control_proto_rawDescGZIP(), []int{23}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -1307,7 +1463,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1319,7 +1475,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1332,7 +1488,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{21}
+	return file_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -1386,7 +1542,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1554,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1567,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{22}
+	return file_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -1433,7 +1589,7 @@ type SetRecoveryKeyRequest struct {
 
 func (x *SetRecoveryKeyRequest) Reset() {
 	*x = SetRecoveryKeyRequest{}
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1445,7 +1601,7 @@ func (x *SetRecoveryKeyRequest) String() string {
 func (*SetRecoveryKeyRequest) ProtoMessage() {}
 
 func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1458,7 +1614,7 @@ func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecoveryKeyRequest.ProtoReflect.Descriptor instead.
 func (*SetRecoveryKeyRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{23}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SetRecoveryKeyRequest) GetRecipient() string {
@@ -1490,7 +1646,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +1658,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +1671,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{24}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 type PutAWSRequest struct {
@@ -1529,7 +1685,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1541,7 +1697,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1554,7 +1710,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{25}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -1587,7 +1743,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1755,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1768,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -1633,7 +1789,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +1801,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +1814,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -1694,7 +1850,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1862,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1875,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -1761,7 +1917,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1773,7 +1929,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1786,7 +1942,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -1818,13 +1974,14 @@ type CloneAppRequest struct {
 	Expires       int64                  `protobuf:"varint,3,opt,name=expires,proto3" json:"expires,omitempty"` // as in ExpireAppRequest
 	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Confined      bool                   `protobuf:"varint,5,opt,name=confined,proto3" json:"confined,omitempty"` // it may call no other app
+	Team          string                 `protobuf:"bytes,16,opt,name=team,proto3" json:"team,omitempty"`         // "" is that of the origin
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1993,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +2006,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -1887,6 +2044,13 @@ func (x *CloneAppRequest) GetConfined() bool {
 	return false
 }
 
+func (x *CloneAppRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
 // CloseNetworkRequest closes or opens an app, or with rack all of them.
 type CloseNetworkRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1901,7 +2065,7 @@ type CloseNetworkRequest struct {
 
 func (x *CloseNetworkRequest) Reset() {
 	*x = CloseNetworkRequest{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +2077,7 @@ func (x *CloseNetworkRequest) String() string {
 func (*CloseNetworkRequest) ProtoMessage() {}
 
 func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2090,7 @@ func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseNetworkRequest.ProtoReflect.Descriptor instead.
 func (*CloseNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CloseNetworkRequest) GetApp() string {
@@ -1975,7 +2139,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1987,7 +2151,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2000,7 +2164,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -2038,7 +2202,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2050,7 +2214,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2063,7 +2227,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -2111,7 +2275,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2287,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2300,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -2162,7 +2326,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2338,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2351,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -2207,7 +2371,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2383,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2396,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -2259,7 +2423,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2271,7 +2435,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2284,7 +2448,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -2317,7 +2481,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2493,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2506,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -2410,7 +2574,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2586,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2599,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -2456,7 +2620,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2632,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2645,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -2516,7 +2680,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2528,7 +2692,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2541,7 +2705,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -2577,7 +2741,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2589,7 +2753,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2602,7 +2766,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -2643,7 +2807,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2655,7 +2819,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2668,7 +2832,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -2706,7 +2870,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +2882,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +2895,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -2807,7 +2971,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +2983,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +2996,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -2909,7 +3073,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2921,7 +3085,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2934,7 +3098,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -2977,7 +3141,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3153,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3166,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -3108,7 +3272,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3120,7 +3284,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3133,7 +3297,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -3159,7 +3323,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3171,7 +3335,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3184,7 +3348,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -3202,7 +3366,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3214,7 +3378,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3227,7 +3391,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 type ListRisksRequest struct {
@@ -3238,7 +3402,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3250,7 +3414,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3263,7 +3427,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 type NodeRequest struct {
@@ -3276,7 +3440,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3288,7 +3452,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3301,7 +3465,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -3334,7 +3498,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3346,7 +3510,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3359,7 +3523,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -3419,7 +3583,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3431,7 +3595,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3444,7 +3608,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 type SetEncryptionRequest struct {
@@ -3457,7 +3621,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3469,7 +3633,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3482,7 +3646,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -3507,7 +3671,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3683,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3696,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 type FinishUpgradeRequest struct {
@@ -3544,7 +3708,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3556,7 +3720,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3569,7 +3733,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -3589,7 +3753,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3601,7 +3765,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3614,7 +3778,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -3639,7 +3803,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3651,7 +3815,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3664,7 +3828,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 type RotateAuthorityRequest struct {
@@ -3679,7 +3843,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3691,7 +3855,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3704,7 +3868,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -3730,7 +3894,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3742,7 +3906,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3755,7 +3919,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -3774,7 +3938,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3786,7 +3950,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3799,7 +3963,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -3817,7 +3981,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3829,7 +3993,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3842,7 +4006,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 type PushImageRequest struct {
@@ -3857,7 +4021,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3869,7 +4033,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3882,7 +4046,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -3907,7 +4071,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3919,7 +4083,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3932,7 +4096,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 type PutCertificateRequest struct {
@@ -3946,7 +4110,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4122,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4135,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -4005,7 +4169,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4017,7 +4181,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4030,7 +4194,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -4059,7 +4223,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +4235,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4248,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -4123,7 +4287,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4135,7 +4299,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4148,7 +4312,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -4162,7 +4326,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4174,7 +4338,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4187,7 +4351,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -4220,7 +4384,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4232,7 +4396,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4245,7 +4409,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -4263,7 +4427,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4275,7 +4439,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4288,7 +4452,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 type PutDNSProviderRequest struct {
@@ -4306,7 +4470,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4318,7 +4482,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4331,7 +4495,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -4379,7 +4543,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4555,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4568,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -4429,7 +4593,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4441,7 +4605,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4618,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 type PutAddressRequest struct {
@@ -4470,7 +4634,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4482,7 +4646,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4495,7 +4659,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -4543,7 +4707,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4555,7 +4719,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4568,7 +4732,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -4593,7 +4757,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4605,7 +4769,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4618,7 +4782,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 type PutDrainRequest struct {
@@ -4634,7 +4798,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4646,7 +4810,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4659,7 +4823,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -4707,7 +4871,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4719,7 +4883,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4732,7 +4896,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -4762,7 +4926,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4774,7 +4938,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4787,7 +4951,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -4836,7 +5000,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4848,7 +5012,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4861,7 +5025,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -4897,7 +5061,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4909,7 +5073,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4922,7 +5086,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -4963,7 +5127,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4975,7 +5139,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4988,7 +5152,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -5013,7 +5177,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5025,7 +5189,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5038,7 +5202,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 type PutRegistryRequest struct {
@@ -5053,7 +5217,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5065,7 +5229,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5078,7 +5242,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -5119,7 +5283,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5131,7 +5295,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5144,7 +5308,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -5169,7 +5333,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5181,7 +5345,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5194,7 +5358,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 type CreateTokenRequest struct {
@@ -5204,13 +5368,14 @@ type CreateTokenRequest struct {
 	Apps           []string               `protobuf:"bytes,3,rep,name=apps,proto3" json:"apps,omitempty"`                                            // empty is all of them
 	ExpiresSeconds int64                  `protobuf:"varint,4,opt,name=expires_seconds,json=expiresSeconds,proto3" json:"expires_seconds,omitempty"` // from now; 0 is never
 	RequestId      string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Teams          []string               `protobuf:"bytes,6,rep,name=teams,proto3" json:"teams,omitempty"` // with teams, empty apps is none
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5222,7 +5387,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5235,7 +5400,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -5273,6 +5438,13 @@ func (x *CreateTokenRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *CreateTokenRequest) GetTeams() []string {
+	if x != nil {
+		return x.Teams
+	}
+	return nil
+}
+
 type CreateTokenReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         []byte                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"` // api.Token
@@ -5283,7 +5455,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5295,7 +5467,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5480,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -5335,7 +5507,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5347,7 +5519,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5360,7 +5532,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -5387,7 +5559,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5399,7 +5571,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5412,7 +5584,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -5437,7 +5609,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5449,7 +5621,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5462,7 +5634,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 type OpenConsoleRequest struct {
@@ -5473,7 +5645,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5485,7 +5657,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5498,7 +5670,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 type SignInRequest struct {
@@ -5509,7 +5681,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5521,7 +5693,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5534,7 +5706,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 type SignOutRequest struct {
@@ -5545,7 +5717,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5557,7 +5729,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5570,7 +5742,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 type PassReply struct {
@@ -5583,7 +5755,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5595,7 +5767,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5608,7 +5780,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -5633,7 +5805,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5645,7 +5817,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5658,7 +5830,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 type PutPoolRequest struct {
@@ -5671,7 +5843,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5683,7 +5855,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5696,7 +5868,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -5725,7 +5897,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5737,7 +5909,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5750,7 +5922,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -5802,7 +5974,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5814,7 +5986,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5827,7 +5999,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -5945,7 +6117,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5957,7 +6129,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5970,7 +6142,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -6189,7 +6361,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6201,7 +6373,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6214,7 +6386,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Open) GetKind() string {
@@ -6339,7 +6511,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6351,7 +6523,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6364,7 +6536,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -6390,7 +6562,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6402,7 +6574,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6415,7 +6587,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -6435,7 +6607,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6447,7 +6619,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6460,7 +6632,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Failure) GetCode() string {
@@ -6496,10 +6668,21 @@ const file_control_proto_rawDesc = "" +
 	"\x05since\x18\x03 \x01(\x03R\x05since\x12\x12\n" +
 	"\x04last\x18\x04 \x01(\x05R\x04last\x12\x12\n" +
 	"\x04past\x18\x05 \x01(\bR\x04past\"\x11\n" +
-	"\x0fListAppsRequest\"=\n" +
+	"\x0fListAppsRequest\"Q\n" +
 	"\n" +
 	"AppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\x12\x12\n" +
+	"\x04team\x18\x03 \x01(\tR\x04team\"\x12\n" +
+	"\x10ListTeamsRequest\"[\n" +
+	"\x0ePutTeamRequest\x12\x12\n" +
+	"\x04team\x18\x01 \x01(\fR\x04team\x12\x16\n" +
+	"\x06create\x18\x02 \x01(\bR\x06create\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"@\n" +
+	"\vTeamRequest\x12\x12\n" +
+	"\x04team\x18\x01 \x01(\tR\x04team\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\"8\n" +
 	"\x0eMetricsRequest\x12\x10\n" +
@@ -6625,14 +6808,15 @@ const file_control_proto_rawDesc = "" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06locked\x18\x02 \x01(\bR\x06locked\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\"\x90\x01\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"\xa4\x01\n" +
 	"\x0fCloneAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x18\n" +
 	"\aexpires\x18\x03 \x01(\x03R\aexpires\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12\x1a\n" +
-	"\bconfined\x18\x05 \x01(\bR\bconfined\"\x8e\x01\n" +
+	"\bconfined\x18\x05 \x01(\bR\bconfined\x12\x12\n" +
+	"\x04team\x18\x10 \x01(\tR\x04team\"\x8e\x01\n" +
 	"\x13CloseNetworkRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04rack\x18\x02 \x01(\bR\x04rack\x12\x1a\n" +
@@ -6894,14 +7078,15 @@ const file_control_proto_rawDesc = "" +
 	"\x06server\x18\x01 \x01(\tR\x06server\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\"\x13\n" +
-	"\x11ListTokensRequest\"\x98\x01\n" +
+	"\x11ListTokensRequest\"\xae\x01\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
 	"\x04apps\x18\x03 \x03(\tR\x04apps\x12'\n" +
 	"\x0fexpires_seconds\x18\x04 \x01(\x03R\x0eexpiresSeconds\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x05 \x01(\tR\trequestId\"@\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\x12\x14\n" +
+	"\x05teams\x18\x06 \x03(\tR\x05teams\"@\n" +
 	"\x10CreateTokenReply\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\"C\n" +
@@ -6993,7 +7178,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\xc7O\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xb6Q\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -7002,7 +7187,12 @@ const file_control_proto_rawDesc = "" +
 	"\x06GetApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x129\n" +
 	"\tCreateApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x126\n" +
 	"\tDeleteApp\x12\x16.slipway.v1.AppRequest\x1a\x11.slipway.v1.Empty\x128\n" +
-	"\aLockApp\x12\x1a.slipway.v1.LockAppRequest\x1a\x11.slipway.v1.Empty\x12=\n" +
+	"\aLockApp\x12\x1a.slipway.v1.LockAppRequest\x1a\x11.slipway.v1.Empty\x124\n" +
+	"\aMoveApp\x12\x16.slipway.v1.AppRequest\x1a\x11.slipway.v1.Empty\x12@\n" +
+	"\tListTeams\x12\x1c.slipway.v1.ListTeamsRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
+	"\aPutTeam\x12\x1a.slipway.v1.PutTeamRequest\x1a\x14.slipway.v1.Document\x128\n" +
+	"\n" +
+	"RemoveTeam\x12\x17.slipway.v1.TeamRequest\x1a\x11.slipway.v1.Empty\x12=\n" +
 	"\bCloneApp\x12\x1b.slipway.v1.CloneAppRequest\x1a\x14.slipway.v1.Document\x12<\n" +
 	"\tExpireApp\x12\x1c.slipway.v1.ExpireAppRequest\x1a\x11.slipway.v1.Empty\x12:\n" +
 	"\n" +
@@ -7180,7 +7370,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 116)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -7190,125 +7380,128 @@ var file_control_proto_goTypes = []any{
 	(*EventsRequest)(nil),                     // 5: slipway.v1.EventsRequest
 	(*ListAppsRequest)(nil),                   // 6: slipway.v1.ListAppsRequest
 	(*AppRequest)(nil),                        // 7: slipway.v1.AppRequest
-	(*MetricsRequest)(nil),                    // 8: slipway.v1.MetricsRequest
-	(*DomainsRequest)(nil),                    // 9: slipway.v1.DomainsRequest
-	(*MoveDomainRequest)(nil),                 // 10: slipway.v1.MoveDomainRequest
-	(*MoveResourceRequest)(nil),               // 11: slipway.v1.MoveResourceRequest
-	(*ObjectRequest)(nil),                     // 12: slipway.v1.ObjectRequest
-	(*PointRequest)(nil),                      // 13: slipway.v1.PointRequest
-	(*AppBackupRequest)(nil),                  // 14: slipway.v1.AppBackupRequest
-	(*RestoreBackupRequest)(nil),              // 15: slipway.v1.RestoreBackupRequest
-	(*VolumeRequest)(nil),                     // 16: slipway.v1.VolumeRequest
-	(*RestoreVolumeRequest)(nil),              // 17: slipway.v1.RestoreVolumeRequest
-	(*UpgradeResourceRequest)(nil),            // 18: slipway.v1.UpgradeResourceRequest
-	(*ChangePasswordRequest)(nil),             // 19: slipway.v1.ChangePasswordRequest
-	(*GetBackupStoreRequest)(nil),             // 20: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 21: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 22: slipway.v1.RemoveBackupStoreRequest
-	(*SetRecoveryKeyRequest)(nil),             // 23: slipway.v1.SetRecoveryKeyRequest
-	(*GetAWSRequest)(nil),                     // 24: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 25: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 26: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 27: slipway.v1.ServiceRequest
-	(*SetTimerRequest)(nil),                   // 28: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 29: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 30: slipway.v1.CloneAppRequest
-	(*CloseNetworkRequest)(nil),               // 31: slipway.v1.CloseNetworkRequest
-	(*ExpireAppRequest)(nil),                  // 32: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 33: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 34: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 35: slipway.v1.HasSourceReply
-	(*UploadSourceRequest)(nil),               // 36: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 37: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 38: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 39: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 40: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 41: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 42: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 43: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 44: slipway.v1.SetEnvRequest
-	(*ScaleRequest)(nil),                      // 45: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 46: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 47: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 48: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 49: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 50: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 51: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 52: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 53: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 54: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 55: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 56: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 57: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 58: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 59: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 60: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 61: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 62: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 63: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 64: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 65: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 66: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 67: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 68: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 69: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 70: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 71: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 72: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 73: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 74: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 75: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 76: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 77: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 78: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 79: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 80: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 81: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 82: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 83: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 84: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 85: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 86: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 87: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 88: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 89: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 90: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 91: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 92: slipway.v1.RotateJoinTokenRequest
-	(*GetCallerRequest)(nil),                  // 93: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 94: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 95: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 96: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 97: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 98: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 99: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 100: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 101: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 102: slipway.v1.Frame
-	(*Open)(nil),                              // 103: slipway.v1.Open
-	(*Resize)(nil),                            // 104: slipway.v1.Resize
-	(*Exit)(nil),                              // 105: slipway.v1.Exit
-	(*Failure)(nil),                           // 106: slipway.v1.Failure
-	nil,                                       // 107: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 108: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 109: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 110: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 111: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 112: slipway.v1.RunRequest.EnvEntry
+	(*ListTeamsRequest)(nil),                  // 8: slipway.v1.ListTeamsRequest
+	(*PutTeamRequest)(nil),                    // 9: slipway.v1.PutTeamRequest
+	(*TeamRequest)(nil),                       // 10: slipway.v1.TeamRequest
+	(*MetricsRequest)(nil),                    // 11: slipway.v1.MetricsRequest
+	(*DomainsRequest)(nil),                    // 12: slipway.v1.DomainsRequest
+	(*MoveDomainRequest)(nil),                 // 13: slipway.v1.MoveDomainRequest
+	(*MoveResourceRequest)(nil),               // 14: slipway.v1.MoveResourceRequest
+	(*ObjectRequest)(nil),                     // 15: slipway.v1.ObjectRequest
+	(*PointRequest)(nil),                      // 16: slipway.v1.PointRequest
+	(*AppBackupRequest)(nil),                  // 17: slipway.v1.AppBackupRequest
+	(*RestoreBackupRequest)(nil),              // 18: slipway.v1.RestoreBackupRequest
+	(*VolumeRequest)(nil),                     // 19: slipway.v1.VolumeRequest
+	(*RestoreVolumeRequest)(nil),              // 20: slipway.v1.RestoreVolumeRequest
+	(*UpgradeResourceRequest)(nil),            // 21: slipway.v1.UpgradeResourceRequest
+	(*ChangePasswordRequest)(nil),             // 22: slipway.v1.ChangePasswordRequest
+	(*GetBackupStoreRequest)(nil),             // 23: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 24: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 25: slipway.v1.RemoveBackupStoreRequest
+	(*SetRecoveryKeyRequest)(nil),             // 26: slipway.v1.SetRecoveryKeyRequest
+	(*GetAWSRequest)(nil),                     // 27: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 28: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 29: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 30: slipway.v1.ServiceRequest
+	(*SetTimerRequest)(nil),                   // 31: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 32: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 33: slipway.v1.CloneAppRequest
+	(*CloseNetworkRequest)(nil),               // 34: slipway.v1.CloseNetworkRequest
+	(*ExpireAppRequest)(nil),                  // 35: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 36: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 37: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 38: slipway.v1.HasSourceReply
+	(*UploadSourceRequest)(nil),               // 39: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 40: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 41: slipway.v1.CreateBuildRequest
+	(*BuildChunk)(nil),                        // 42: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 43: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 44: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 45: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 46: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 47: slipway.v1.SetEnvRequest
+	(*ScaleRequest)(nil),                      // 48: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 49: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 50: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 51: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 52: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 53: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 54: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 55: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 56: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 57: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 58: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 59: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 60: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 61: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 62: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 63: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 64: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 65: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 66: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 67: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 68: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 69: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 70: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 71: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 72: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 73: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 74: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 75: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 76: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 77: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 78: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 79: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 80: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 81: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 82: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 83: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 84: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 85: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 86: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 87: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 88: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 89: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 90: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 91: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 92: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 93: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 94: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 95: slipway.v1.RotateJoinTokenRequest
+	(*GetCallerRequest)(nil),                  // 96: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 97: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 98: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 99: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 100: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 101: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 102: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 103: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 104: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 105: slipway.v1.Frame
+	(*Open)(nil),                              // 106: slipway.v1.Open
+	(*Resize)(nil),                            // 107: slipway.v1.Resize
+	(*Exit)(nil),                              // 108: slipway.v1.Exit
+	(*Failure)(nil),                           // 109: slipway.v1.Failure
+	nil,                                       // 110: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 111: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 112: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 113: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 114: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 115: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	107, // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	108, // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	48,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	49,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	109, // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	110, // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	111, // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	112, // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	103, // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	104, // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	105, // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	106, // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	110, // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	111, // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	51,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	52,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	112, // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	113, // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	114, // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	115, // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	106, // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	107, // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	108, // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	109, // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 12: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 13: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 14: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -7316,307 +7509,315 @@ var file_control_proto_depIdxs = []int32{
 	7,   // 16: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
 	7,   // 17: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
 	7,   // 18: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	29,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	30,  // 20: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	32,  // 21: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	7,   // 22: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	31,  // 23: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	33,  // 24: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	27,  // 25: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	7,   // 26: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 27: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 28: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	7,   // 29: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	16,  // 30: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	16,  // 31: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	16,  // 32: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	16,  // 33: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	16,  // 34: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	17,  // 35: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
-	16,  // 36: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	7,   // 37: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	14,  // 38: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	14,  // 39: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	14,  // 40: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	18,  // 41: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	19,  // 42: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	6,   // 43: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 44: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 45: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 46: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	10,  // 47: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	9,   // 48: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	9,   // 49: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	9,   // 50: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	7,   // 51: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	8,   // 52: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	34,  // 53: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	36,  // 54: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	38,  // 55: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 56: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	12,  // 57: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	12,  // 58: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	40,  // 59: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	41,  // 60: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 61: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	12,  // 62: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	42,  // 63: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	12,  // 64: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	44,  // 65: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	12,  // 66: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	12,  // 67: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	12,  // 68: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 69: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	12,  // 70: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	12,  // 71: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 72: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	45,  // 73: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	27,  // 74: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 75: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	12,  // 76: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	11,  // 77: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 78: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	12,  // 79: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	12,  // 80: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	12,  // 81: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	12,  // 82: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	15,  // 83: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	15,  // 84: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	15,  // 85: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	12,  // 86: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	12,  // 87: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	13,  // 88: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	13,  // 89: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	20,  // 90: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	21,  // 91: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	22,  // 92: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	23,  // 93: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	20,  // 94: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	24,  // 95: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	25,  // 96: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	26,  // 97: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	7,   // 98: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	28,  // 99: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	12,  // 100: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	100, // 101: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	12,  // 102: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	12,  // 103: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	101, // 104: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	102, // 105: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	12,  // 106: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	27,  // 107: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	46,  // 108: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	47,  // 109: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	51,  // 110: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	50,  // 111: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 112: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	52,  // 113: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	52,  // 114: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	53,  // 115: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	52,  // 116: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	98,  // 117: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	99,  // 118: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	54,  // 119: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	58,  // 120: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	56,  // 121: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	57,  // 122: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 123: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	55,  // 124: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	59,  // 125: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	60,  // 126: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	61,  // 127: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	63,  // 128: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	64,  // 129: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	85,  // 130: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	86,  // 131: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	87,  // 132: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	65,  // 133: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	66,  // 134: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	67,  // 135: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	67,  // 136: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	68,  // 137: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	69,  // 138: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	70,  // 139: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	71,  // 140: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	72,  // 141: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	73,  // 142: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	74,  // 143: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	75,  // 144: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	76,  // 145: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	77,  // 146: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	78,  // 147: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	79,  // 148: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	80,  // 149: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	80,  // 150: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 151: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	81,  // 152: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	82,  // 153: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	82,  // 154: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	83,  // 155: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	84,  // 156: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	88,  // 157: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	89,  // 158: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	91,  // 159: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	92,  // 160: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	93,  // 161: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	94,  // 162: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	95,  // 163: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	96,  // 164: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 165: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 166: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 167: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 168: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 169: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 170: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 171: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 172: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	1,   // 173: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 174: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 175: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 176: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 177: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 178: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 179: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 180: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 181: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 182: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 183: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 184: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 185: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 186: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 187: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 188: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 189: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 190: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 191: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 192: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 193: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 194: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 195: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	2,   // 196: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 197: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 198: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 199: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 200: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 201: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 202: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 203: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 204: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 205: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	35,  // 206: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	37,  // 207: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 208: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 209: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 210: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	39,  // 211: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 212: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	102, // 213: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 214: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 215: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 216: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	43,  // 217: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 218: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 219: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 220: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 221: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 222: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 223: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 224: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 225: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 226: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 227: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 228: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 229: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 230: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 231: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 232: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 233: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 234: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	39,  // 235: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 236: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 237: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 238: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 239: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 240: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 241: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 242: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 243: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 244: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 245: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 246: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 247: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 248: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 249: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 250: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 251: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 252: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 253: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 254: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 255: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 256: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 257: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	102, // 258: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 259: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 260: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 261: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 262: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 263: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 264: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 265: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 266: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 267: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 268: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 269: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 270: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 271: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 272: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 273: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 274: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 275: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 276: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 277: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 278: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 279: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	62,  // 280: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 281: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 282: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 283: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 284: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 285: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 286: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 287: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 288: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 289: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 290: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 291: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 292: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 293: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 294: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 295: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 296: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 297: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 298: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 299: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 300: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 301: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 302: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 303: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 304: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 305: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 306: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 307: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 308: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 309: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 310: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	90,  // 311: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 312: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	90,  // 313: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 314: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	97,  // 315: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	97,  // 316: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 317: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	165, // [165:318] is the sub-list for method output_type
-	12,  // [12:165] is the sub-list for method input_type
+	32,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	7,   // 20: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
+	8,   // 21: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
+	9,   // 22: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
+	10,  // 23: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
+	33,  // 24: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	35,  // 25: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	7,   // 26: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
+	34,  // 27: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	36,  // 28: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	30,  // 29: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	7,   // 30: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 31: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 32: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	7,   // 33: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	19,  // 34: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 35: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 36: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 37: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 38: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	20,  // 39: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
+	19,  // 40: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	7,   // 41: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	17,  // 42: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	17,  // 43: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	17,  // 44: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
+	21,  // 45: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	22,  // 46: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	6,   // 47: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 48: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 49: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 50: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	13,  // 51: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	12,  // 52: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	12,  // 53: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	12,  // 54: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	7,   // 55: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	11,  // 56: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	37,  // 57: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	39,  // 58: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	41,  // 59: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 60: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	15,  // 61: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	15,  // 62: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	43,  // 63: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	44,  // 64: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 65: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	15,  // 66: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	45,  // 67: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	15,  // 68: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	47,  // 69: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	15,  // 70: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	15,  // 71: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	15,  // 72: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 73: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	15,  // 74: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	15,  // 75: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 76: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	48,  // 77: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	30,  // 78: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 79: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	15,  // 80: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	14,  // 81: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 82: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	15,  // 83: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	15,  // 84: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	15,  // 85: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	15,  // 86: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	18,  // 87: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	18,  // 88: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	18,  // 89: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	15,  // 90: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	15,  // 91: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	16,  // 92: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	16,  // 93: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	23,  // 94: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	24,  // 95: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	25,  // 96: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	26,  // 97: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	23,  // 98: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	27,  // 99: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	28,  // 100: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	29,  // 101: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	7,   // 102: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	31,  // 103: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	15,  // 104: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	103, // 105: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	15,  // 106: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	15,  // 107: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	104, // 108: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	105, // 109: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	15,  // 110: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	30,  // 111: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	49,  // 112: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	50,  // 113: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	54,  // 114: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	53,  // 115: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 116: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	55,  // 117: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	55,  // 118: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	56,  // 119: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	55,  // 120: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	101, // 121: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	102, // 122: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	57,  // 123: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	61,  // 124: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	59,  // 125: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	60,  // 126: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 127: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	58,  // 128: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	62,  // 129: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	63,  // 130: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	64,  // 131: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	66,  // 132: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	67,  // 133: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	88,  // 134: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	89,  // 135: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	90,  // 136: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	68,  // 137: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	69,  // 138: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	70,  // 139: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	70,  // 140: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	71,  // 141: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	72,  // 142: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	73,  // 143: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	74,  // 144: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	75,  // 145: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	76,  // 146: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	77,  // 147: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	78,  // 148: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	79,  // 149: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	80,  // 150: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	81,  // 151: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	82,  // 152: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	83,  // 153: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	83,  // 154: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	7,   // 155: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	84,  // 156: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	85,  // 157: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	85,  // 158: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	86,  // 159: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	87,  // 160: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	91,  // 161: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	92,  // 162: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	94,  // 163: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	95,  // 164: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	96,  // 165: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	97,  // 166: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	98,  // 167: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	99,  // 168: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 169: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 170: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 171: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 172: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 173: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 174: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 175: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 176: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 177: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 178: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 179: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 180: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 181: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 182: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 183: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 184: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 185: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 186: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 187: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 188: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 189: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 190: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 191: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 192: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 193: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 194: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 195: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 196: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 197: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 198: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 199: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 200: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 201: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 202: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 203: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	2,   // 204: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 205: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 206: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 207: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 208: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 209: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 210: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 211: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 212: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 213: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	38,  // 214: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	40,  // 215: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 216: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 217: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 218: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	42,  // 219: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 220: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	105, // 221: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 222: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 223: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 224: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	46,  // 225: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 226: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 227: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 228: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 229: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 230: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 231: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 232: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 233: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 234: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 235: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 236: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 237: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 238: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 239: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 240: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 241: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 242: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	42,  // 243: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 244: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 245: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 246: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 247: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 248: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 249: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 250: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 251: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 252: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 253: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 254: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 255: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 256: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 257: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 258: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 259: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 260: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 261: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 262: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 263: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 264: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 265: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	105, // 266: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 267: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 268: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 269: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 270: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 271: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 272: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 273: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 274: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 275: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 276: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 277: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 278: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 279: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 280: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 281: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 282: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 283: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 284: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 285: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 286: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 287: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	65,  // 288: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 289: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 290: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 291: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 292: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 293: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 294: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 295: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 296: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 297: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 298: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 299: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 300: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 301: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 302: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 303: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 304: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 305: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 306: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 307: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 308: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 309: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 310: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 311: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 312: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 313: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 314: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 315: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 316: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 317: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 318: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	93,  // 319: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 320: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	93,  // 321: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 322: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	100, // 323: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	100, // 324: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 325: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	169, // [169:326] is the sub-list for method output_type
+	12,  // [12:169] is the sub-list for method input_type
 	12,  // [12:12] is the sub-list for extension type_name
 	12,  // [12:12] is the sub-list for extension extendee
 	0,   // [0:12] is the sub-list for field type_name
@@ -7627,16 +7828,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[45].OneofWrappers = []any{}
-	file_control_proto_msgTypes[47].OneofWrappers = []any{
+	file_control_proto_msgTypes[48].OneofWrappers = []any{}
+	file_control_proto_msgTypes[50].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[53].OneofWrappers = []any{}
-	file_control_proto_msgTypes[102].OneofWrappers = []any{
+	file_control_proto_msgTypes[56].OneofWrappers = []any{}
+	file_control_proto_msgTypes[105].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -7656,7 +7857,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   113,
+			NumMessages:   116,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -33,6 +33,10 @@ const (
 	Control_CreateApp_FullMethodName                  = "/slipway.v1.Control/CreateApp"
 	Control_DeleteApp_FullMethodName                  = "/slipway.v1.Control/DeleteApp"
 	Control_LockApp_FullMethodName                    = "/slipway.v1.Control/LockApp"
+	Control_MoveApp_FullMethodName                    = "/slipway.v1.Control/MoveApp"
+	Control_ListTeams_FullMethodName                  = "/slipway.v1.Control/ListTeams"
+	Control_PutTeam_FullMethodName                    = "/slipway.v1.Control/PutTeam"
+	Control_RemoveTeam_FullMethodName                 = "/slipway.v1.Control/RemoveTeam"
 	Control_CloneApp_FullMethodName                   = "/slipway.v1.Control/CloneApp"
 	Control_ExpireApp_FullMethodName                  = "/slipway.v1.Control/ExpireApp"
 	Control_GetNetwork_FullMethodName                 = "/slipway.v1.Control/GetNetwork"
@@ -194,6 +198,10 @@ type ControlClient interface {
 	CreateApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	DeleteApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Empty, error)
 	LockApp(ctx context.Context, in *LockAppRequest, opts ...grpc.CallOption) (*Empty, error)
+	MoveApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Empty, error)
+	ListTeams(ctx context.Context, in *ListTeamsRequest, opts ...grpc.CallOption) (*Documents, error)
+	PutTeam(ctx context.Context, in *PutTeamRequest, opts ...grpc.CallOption) (*Document, error)
+	RemoveTeam(ctx context.Context, in *TeamRequest, opts ...grpc.CallOption) (*Empty, error)
 	CloneApp(ctx context.Context, in *CloneAppRequest, opts ...grpc.CallOption) (*Document, error)
 	ExpireApp(ctx context.Context, in *ExpireAppRequest, opts ...grpc.CallOption) (*Empty, error)
 	GetNetwork(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
@@ -483,6 +491,46 @@ func (c *controlClient) LockApp(ctx context.Context, in *LockAppRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Empty)
 	err := c.cc.Invoke(ctx, Control_LockApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) MoveApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_MoveApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListTeams(ctx context.Context, in *ListTeamsRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListTeams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PutTeam(ctx context.Context, in *PutTeamRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PutTeam_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RemoveTeam(ctx context.Context, in *TeamRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_RemoveTeam_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -2010,6 +2058,10 @@ type ControlServer interface {
 	CreateApp(context.Context, *AppRequest) (*Document, error)
 	DeleteApp(context.Context, *AppRequest) (*Empty, error)
 	LockApp(context.Context, *LockAppRequest) (*Empty, error)
+	MoveApp(context.Context, *AppRequest) (*Empty, error)
+	ListTeams(context.Context, *ListTeamsRequest) (*Documents, error)
+	PutTeam(context.Context, *PutTeamRequest) (*Document, error)
+	RemoveTeam(context.Context, *TeamRequest) (*Empty, error)
 	CloneApp(context.Context, *CloneAppRequest) (*Document, error)
 	ExpireApp(context.Context, *ExpireAppRequest) (*Empty, error)
 	GetNetwork(context.Context, *AppRequest) (*Document, error)
@@ -2239,6 +2291,18 @@ func (UnimplementedControlServer) DeleteApp(context.Context, *AppRequest) (*Empt
 }
 func (UnimplementedControlServer) LockApp(context.Context, *LockAppRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method LockApp not implemented")
+}
+func (UnimplementedControlServer) MoveApp(context.Context, *AppRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method MoveApp not implemented")
+}
+func (UnimplementedControlServer) ListTeams(context.Context, *ListTeamsRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListTeams not implemented")
+}
+func (UnimplementedControlServer) PutTeam(context.Context, *PutTeamRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutTeam not implemented")
+}
+func (UnimplementedControlServer) RemoveTeam(context.Context, *TeamRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveTeam not implemented")
 }
 func (UnimplementedControlServer) CloneApp(context.Context, *CloneAppRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloneApp not implemented")
@@ -2829,6 +2893,78 @@ func _Control_LockApp_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).LockApp(ctx, req.(*LockAppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_MoveApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).MoveApp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_MoveApp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).MoveApp(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListTeams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListTeamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListTeams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListTeams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListTeams(ctx, req.(*ListTeamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PutTeam_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutTeamRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PutTeam(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PutTeam_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PutTeam(ctx, req.(*PutTeamRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RemoveTeam_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TeamRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RemoveTeam(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RemoveTeam_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RemoveTeam(ctx, req.(*TeamRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -5398,6 +5534,22 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "LockApp",
 			Handler:    _Control_LockApp_Handler,
+		},
+		{
+			MethodName: "MoveApp",
+			Handler:    _Control_MoveApp_Handler,
+		},
+		{
+			MethodName: "ListTeams",
+			Handler:    _Control_ListTeams_Handler,
+		},
+		{
+			MethodName: "PutTeam",
+			Handler:    _Control_PutTeam_Handler,
+		},
+		{
+			MethodName: "RemoveTeam",
+			Handler:    _Control_RemoveTeam_Handler,
 		},
 		{
 			MethodName: "CloneApp",

@@ -29,6 +29,9 @@ func (v *View) AppNames() []string { return v.apps.Keys() }
 // saveApp stores an app.
 func (c *change) saveApp(a api.App) {
 	put(c, &c.apps, string(a.Name), &a)
+	if a.Team != "" {
+		put(c, &c.appsOf, memberKey(&a), string(a.Name))
+	}
 	c.changes.MarkApp(a.Name)
 }
 
@@ -38,6 +41,9 @@ func (c *change) eraseApp(app api.AppName) {
 		c.routesVersion = c.index
 	}
 	drop(c, &c.routes, string(app))
+	if a, ok := c.App(app); ok {
+		drop(c, &c.appsOf, memberKey(a))
+	}
 	drop(c, &c.apps, string(app))
 	c.changes.MarkApp(app)
 	c.changes.MarkRoutes(app)
@@ -62,6 +68,9 @@ func (c *change) createApp(cmd CreateApp) *api.Error {
 		return err
 	}
 	a := cmd.App
+	if err := c.admit(&a); err != nil {
+		return err
+	}
 	a.Created, a.NextRelease, a.Volumes = c.at, 1, c.volumeDirFor(a.Name)
 	c.saveApp(a)
 	c.bindNewApp(&a)
@@ -79,6 +88,7 @@ func (c *change) deleteApp(cmd DeleteApp) *api.Error {
 	}
 	a.Deleting = true
 	c.saveApp(a)
+	c.noteTeam(&a)
 	for _, d := range slices.Collect(c.DeploymentsOpen()) {
 		if d.App == a.Name {
 			end := *d

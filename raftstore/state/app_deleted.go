@@ -292,7 +292,6 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	if a.Expires.Before(c.at) {
 		a.Expires = time.Time{} // or it would be deleted again at once
 	}
-	c.saveApp(a)
 	for _, r := range d.Releases {
 		c.saveRelease(r)
 	}
@@ -305,6 +304,10 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 		}
 		c.saveService(s)
 	}
+	if err := c.admit(&a); err != nil {
+		return err
+	}
+	c.saveApp(a)
 	for _, added := range d.Domains {
 		if owner, name := c.OtherOwner(a.Name, added.Host); owner == "" || name == added.Host { // not under its wildcard
 			c.saveDomain(added)

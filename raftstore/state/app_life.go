@@ -11,10 +11,12 @@ import (
 type appLife struct {
 	App     api.AppName `json:",omitzero" since:"12"`
 	Created time.Time   `json:",omitzero" since:"12"`
+	// Team is set when the app is deleted, see noteTeam.
+	Team api.TeamName `json:",omitzero" since:"12"`
 }
 
 // lifeOf returns what identifies an app.
-func lifeOf(a *api.App) appLife { return appLife{a.Name, a.Created} }
+func lifeOf(a *api.App) appLife { return appLife{App: a.Name, Created: a.Created} }
 
 // Is reports whether the life is that of an app.
 func (l appLife) Is(a *api.App) bool { return l.App == a.Name && l.Created.Equal(a.Created) }
@@ -27,7 +29,7 @@ func (t *Token) Awaits(name api.AppName) bool {
 // Reaches reports whether a token is for an app, which may be a deleted one.
 func (v *View) Reaches(t *Token, a *api.App) bool {
 	switch {
-	case len(t.Apps) == 0:
+	case !t.Limited(), a.Team != "" && slices.Contains(t.Teams, a.Team):
 		return true
 	case v.format < FormatApart:
 		return slices.Contains(t.Apps, a.Name)
@@ -41,7 +43,7 @@ func (v *View) ReachesName(t *Token, name api.AppName) bool {
 	if a, ok := v.App(name); ok {
 		return v.Reaches(t, a)
 	}
-	return len(t.Apps) == 0 || slices.Contains(t.Apps, name)
+	return !t.Limited() || slices.Contains(t.Apps, name)
 }
 
 // LostApps returns the names that a token was made for, under which it reaches no app now.
@@ -72,7 +74,7 @@ func (s Spans) Cover(from, to time.Time) bool {
 
 // SpansOf returns when a name meant an app that a token reaches.
 func (v *View) SpansOf(t *Token, name api.AppName) (spans Spans) {
-	if len(t.Apps) == 0 {
+	if !t.Limited() {
 		return Spans{{}}
 	}
 	if a, ok := v.App(name); ok && v.Reaches(t, a) {

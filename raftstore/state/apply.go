@@ -207,6 +207,8 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.refuseTwin(cmd)
 	case PutToken:
 		return c.putToken(cmd.Token)
+	case teamCommand:
+		return cmd.changeTeam(c)
 	case DeleteToken:
 		return c.deleteToken(cmd.ID)
 	case passCommand:

@@ -113,6 +113,8 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 	if cmd.Release != nil && cmd.Deployment != nil {
 		if err := c.CheckHosts(b.App, cmd.Release.Services); err != nil { // another app took the name meanwhile
 			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, err.Message
+		} else if err := c.CheckQuota(cmd.Release); err != nil {
+			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, err.Message
 		}
 	}
 	b.Ended, b.Images, b.Failure = c.at, cmd.Images, cmd.Failure

@@ -15,6 +15,8 @@ type CreateDeployment struct {
 	Active     *api.ReleaseID `json:",omitempty"`
 	// AtOnce moves all clients without a canary, as when a user goes back to an old release.
 	AtOnce bool `json:",omitempty" since:"6"`
+	// Repeats is the release that a rollback goes back to. It is set only for the app of a team.
+	Repeats api.ReleaseID `json:",omitzero" since:"12"`
 }
 
 // CancelDeployment asks the rollout to roll back.
@@ -102,6 +104,9 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	if err := c.checkIsolation(hasClosed(r)); err != nil {
 		return err
 	}
+	if err := c.checkDeployment(r, cmd.Repeats); err != nil {
+		return err
+	}
 	hosts := c.hostsIn(r.ID)
 	if old, ok := c.Deployment(a.Deployment); ok && !old.Status.Ended() {
 		hosts = c.hostsIn(r.ID, old.Release)
@@ -178,6 +183,7 @@ func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
 		c.settleTimers(a.Name, a.Release, d.Release)
 		a.Release = d.Release
 		c.saveApp(a)
+		c.noteActive(&a)
 	}
 	if d.Status.Ended() {
 		c.settleHosts(c.hostsIn(d.Release, d.Previous), d.App)

@@ -79,7 +79,7 @@ func Later() map[uint32][]Command {
 			BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{},
 			BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{}, EndFileRestore{},
 			BeginMove{}, StartMove{}, PauseMove{}, EndMove{},
-			CloseNetwork{},
+			CloseNetwork{}, PutTeam{}, RemoveTeam{}, MoveApp{},
 			BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{},
 			PutAuthorities{}, PutImportPassword{},
 		},

@@ -51,9 +51,10 @@ func (c *change) closeNetwork(cmd CloseNetwork) *api.Error {
 	return nil
 }
 
-// Closes reports whether an app is closed or confined, or has a closed service in a release that runs or is deployed.
+// Closes reports whether an app has a team, is closed or confined, or has a closed service in a release that runs or
+// is deployed.
 func (v *View) Closes(a *api.App) bool {
-	return a.Closed || a.Confined || v.releaseCloses(a.Release) || v.releaseCloses(v.TargetRelease(a))
+	return a.Team != "" || a.Closed || a.Confined || v.releaseCloses(a.Release) || v.releaseCloses(v.TargetRelease(a))
 }
 
 func (v *View) releaseCloses(id api.ReleaseID) bool {

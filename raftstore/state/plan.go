@@ -158,6 +158,11 @@ func (c *change) assign(a *api.Assign) string {
 	if !ok || p.Node != "" || !p.Live() {
 		return "is placed or ended already"
 	}
+	if p.Kind == api.KindBuild {
+		if reason := c.BuildLacks(p, 0); reason != "" {
+			return reason
+		}
+	}
 	return c.placeProcess(*p, a.Node, a.Grant)
 }
 

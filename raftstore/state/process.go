@@ -80,6 +80,9 @@ func (c *change) createProcess(cmd CreateProcess) *api.Error {
 			return rehearsalEnded(p.Run.Deployment)
 		}
 	}
+	if err := c.checkProcess(&p); err != nil {
+		return err
+	}
 	p.Created, p.Observed = c.at, api.ProcessStatus{State: api.StatePending, Health: api.HealthUnknown}
 	c.saveProcess(p)
 	c.event("process.created", p.App, string(p.ID), p.Cause)

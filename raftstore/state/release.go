@@ -199,7 +199,7 @@ func (c *change) createRelease(cmd CreateRelease) *api.Error {
 		return err
 	}
 	r := cmd.Release
-	r.Number, r.Created = a.NextRelease, c.at
+	r.Number, r.Created, r.WasActive = a.NextRelease, c.at, false
 	a.NextRelease++
 	c.saveApp(a)
 	c.saveRelease(r)

@@ -125,6 +125,9 @@ func (c *change) setScale(cmd SetScale) *api.Error {
 		s.RestartAt = c.at // resources are set when a copy is created
 	}
 	s.Override = next
+	if err := c.CheckScale(s.Key.App, s); err != nil {
+		return err
+	}
 	c.saveService(s)
 	c.event("service.scaled", s.Key.App, s.Key.String(), "")
 	return nil
@@ -135,9 +138,15 @@ func (c *change) autoscale(cmd Autoscale) *api.Error {
 	if err != nil {
 		return err
 	}
+	before, reason := s.Auto, cmd.Reason
 	s.Auto = &api.AutoCount{Count: cmd.Count, Reason: cmd.Reason, At: c.at}
+	if c.capCopies(&s); s.Auto.Quota != "" {
+		reason += "; " + s.Auto.Quota
+	}
 	c.saveService(s)
-	c.event("service.autoscaled", s.Key.App, s.Key.String(), fmt.Sprintf("to %d: %s", cmd.Count, cmd.Reason))
+	if s.Auto.Quota == "" || before == nil || before.Quota == "" || before.Count != s.Auto.Count { // it asks again and again
+		c.event("service.autoscaled", s.Key.App, s.Key.String(), fmt.Sprintf("to %d: %s", s.Auto.Count, reason))
+	}
 	return nil
 }
 

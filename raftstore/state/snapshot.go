@@ -59,6 +59,7 @@ type stored struct {
 func (c *change) stored() []stored {
 	return []stored{
 		indexed("app", c.apps, c.saveApp),
+		plain(c, "team", &c.teams),
 		indexed("build", c.builds, c.saveBuild),
 		{"release", c.encodeReleases, func(rec snapshotRecord) error { return restore(rec, c.saveRelease) }},
 		indexed("deployment", c.deployments, c.saveDeployment),

@@ -220,6 +220,16 @@ func (c *change) runTimer(cmd RunTimer) *api.Error {
 	case !cmd.Due.IsZero() && !cmd.Due.After(t.Last):
 		return api.Errorf(api.CodeConflict, "timer %s has had its time of %s", t.Name, cmd.Due)
 	}
+	if cmd.Replace {
+		for _, p := range slices.Collect(c.ProcessesOfApp(a.Name)) {
+			if p.Live() && p.RunOf(t.Name) {
+				c.retire(p, "the next run of timer "+string(t.Name)+" replaces it")
+			}
+		}
+	}
+	if why := c.runLacks(a.Name, cmd.Processes); why != "" && !cmd.Asked {
+		cmd.Processes, cmd.Note = nil, why
+	}
 	next := *t
 	if next.Next = cmd.Next; cmd.Next.IsZero() {
 		next.Next = Never
@@ -232,13 +242,6 @@ func (c *change) runTimer(cmd RunTimer) *api.Error {
 	}
 	if !cmd.Asked {
 		c.saveTimer(next)
-	}
-	if cmd.Replace {
-		for _, p := range slices.Collect(c.ProcessesOfApp(a.Name)) {
-			if p.Live() && p.RunOf(t.Name) {
-				c.retire(p, "the next run of timer "+string(t.Name)+" replaces it")
-			}
-		}
 	}
 	for _, p := range cmd.Processes {
 		if err := c.createProcess(CreateProcess{Process: p}); err != nil {

@@ -20,9 +20,14 @@ type Token struct {
 	Expires time.Time // zero for never
 	// Pins is the fingerprint of the CA that a join token names; "" in all others.
 	Pins string `json:",omitempty"`
+	// Teams are those whose apps it reaches in addition to Apps. See Limited.
+	Teams []api.TeamName `json:",omitempty" since:"12"`
 	// Lives are the apps that the names in Apps mean, also deleted ones. Apply sets them.
 	Lives []appLife `json:",omitempty" since:"12"`
 }
+
+// Limited reports whether the token is for some apps or teams only. Apps alone does not tell.
+func (t *Token) Limited() bool { return len(t.Apps)+len(t.Teams) > 0 }
 
 // PutToken stores or replaces an access token (only its hash).
 type PutToken struct{ Token Token }
@@ -106,7 +111,7 @@ func (c *change) deleteToken(id string) *api.Error {
 // permanentAdmin reports whether a token always gives full access: it has the role admin, does not expire and is
 // not limited to some apps.
 func permanentAdmin(t *Token) bool {
-	return t.Role == api.RoleAdmin && t.Expires.IsZero() && len(t.Apps) == 0
+	return t.Role == api.RoleAdmin && t.Expires.IsZero() && !t.Limited()
 }
 
 // lastPermanentAdmin reports whether no other token than t is a permanent admin.
@@ -135,6 +140,9 @@ func tokenSummary(t *Token) string {
 		}
 		slices.Sort(apps)
 		text += ", apps " + strings.Join(apps, ", ")
+	}
+	if len(t.Teams) > 0 {
+		text += ", teams " + joined(t.Teams, ", ")
 	}
 	if !t.Expires.IsZero() {
 		text += ", expires " + t.Expires.UTC().Format(time.RFC3339)

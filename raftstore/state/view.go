@@ -25,6 +25,7 @@ type View struct {
 	written map[api.ServiceKey]*processSet
 
 	apps         table.Table[*api.App]
+	teams        table.Table[*api.Team]
 	builds       table.Table[*api.Build]
 	releases     table.Table[*release]
 	deployments  table.Table[*api.Deployment]
@@ -70,6 +71,7 @@ type View struct {
 
 	// Indexes are derived, so snapshots do not contain them. String values are primary keys. Where a record is stored
 	// together with its index, the index has the record itself: a look-up for each would take ten times as long.
+	appsOf        table.Table[string]          // team/app
 	buildsOf      table.Table[*api.Build]      // app NUL inverted time, id
 	buildsOpen    table.Table[string]          // id
 	releasesOf    table.Table[*api.Release]    // app NUL inverted number

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -48,8 +49,9 @@ func (g *Guard) Stream() grpc.StreamServerInterceptor {
 		}
 		ctx, cancel := context.WithCancelCause(WithIdentity(stream.Context(), who))
 		var watch sync.WaitGroup
-		watch.Go(func() { g.watch(ctx, cancel, r) })
-		err = next(srv, &checkedStream{ServerStream: stream, who: who, rule: r, ctx: ctx})
+		checked := &checkedStream{ServerStream: stream, who: who, rule: r, ctx: ctx}
+		watch.Go(func() { g.watch(ctx, cancel, checked) })
+		err = next(srv, checked)
 		cause := context.Cause(ctx)
 		cancel(nil)
 		watch.Wait()
@@ -60,8 +62,8 @@ func (g *Guard) Stream() grpc.StreamServerInterceptor {
 	}
 }
 
-// watch cancels a stream when the token or certificate of its caller is no longer valid.
-func (g *Guard) watch(ctx context.Context, cancel context.CancelCauseFunc, r rule) {
+// watch cancels a stream when the token or certificate of its caller is no longer valid, or no longer reaches its app.
+func (g *Guard) watch(ctx context.Context, cancel context.CancelCauseFunc, s *checkedStream) {
 	tick := time.NewTicker(recheck)
 	defer tick.Stop()
 	for {
@@ -69,7 +71,11 @@ func (g *Guard) watch(ctx context.Context, cancel context.CancelCauseFunc, r rul
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			if _, err := g.caller(ctx, r); err != nil {
+			who, err := g.caller(ctx, s.rule)
+			if app := s.app.Load(); err == nil && app != nil {
+				err = who.checkStill(*app)
+			}
+			if err != nil {
 				cancel(api.Errorf(api.CodeDenied, "%s", status.Convert(err).Message()))
 				return
 			}
@@ -167,10 +173,13 @@ func check(who Identity, r rule, request any) error {
 		app = api.AppName(name)
 	}
 	switch {
-	case !about || len(who.Apps) == 0:
+	case !about || !who.Limited():
 		return nil
 	case app == "" && r.allApps:
 		return nil
+	}
+	if free, err := who.checkFree(app, r.createsApp); free {
+		return err
 	}
 	return who.CheckAccess(app)
 }
@@ -206,6 +215,7 @@ type checkedStream struct {
 	who     Identity
 	rule    rule
 	checked bool
+	app     atomic.Pointer[api.AppName] // that the first message names
 }
 
 // Context returns the context with the caller in it.
@@ -225,6 +235,9 @@ func (s *checkedStream) RecvMsg(m any) error {
 	}
 	if err := check(s.who, s.rule, m); err != nil {
 		return pb.Error(err)
+	}
+	if app, about := appOf(m); about {
+		s.app.Store(&app)
 	}
 	s.checked = true
 	return nil

@@ -52,6 +52,8 @@ type rule struct {
 	allApps bool
 	// deletedApp accepts the ID of a deleted app, "shop.33", as its name.
 	deletedApp bool
+	// createsApp lets the token of a team name an app that does not exist. The method must check the team.
+	createsApp bool
 	// extraRight returns an additional right that a particular request needs. It may be nil.
 	extraRight func(request any) Right
 }
@@ -68,10 +70,14 @@ func rules() map[string]rule {
 
 		control + "ListApps":           read,
 		control + "GetApp":             read,
-		control + "CreateApp":          deploy,
+		control + "CreateApp":          {right: RightDeploy, createsApp: true},
+		control + "MoveApp":            admin,
+		control + "ListTeams":          read,
+		control + "PutTeam":            admin,
+		control + "RemoveTeam":         admin,
 		control + "DeleteApp":          deploy,
 		control + "LockApp":            admin,
-		control + "CloneApp":           deploy, // and access to the origin, see there
+		control + "CloneApp":           {right: RightDeploy, createsApp: true}, // and access to the origin, see there
 		control + "ExpireApp":          deploy,
 		control + "GetNetwork":         {right: RightRead, allApps: true},
 		control + "CloseNetwork":       admin,
@@ -85,7 +91,7 @@ func rules() map[string]rule {
 		control + "DeleteAppBackup":    admin,
 		control + "RestoreApp":         deploy, // and access to the clone, see there
 		control + "ListDeleted":        {right: RightRead, allApps: true},
-		control + "UndeleteApp":        {right: RightDeploy, deletedApp: true},
+		control + "UndeleteApp":        {right: RightDeploy, deletedApp: true, createsApp: true},
 		control + "ListDomains":        {right: RightRead, allApps: true},
 		control + "CheckDomains":       {right: RightRead, allApps: true},
 		control + "MoveDomain":         deploy,

@@ -61,8 +61,9 @@ type Identity struct {
 	Token string // ID of the token; "" for a machine
 	Name  string // of the token, or "node/<id>", "server/<id>"; also the actor in events
 	Role  string
-	// Apps restricts the token to these apps; empty means all apps.
-	Apps []api.AppName
+	// Apps and Teams restrict the token to these apps, and those of these teams. See Limited.
+	Apps  []api.AppName
+	Teams []api.TeamName
 	// Pass is the ID of the pass that a browser has for the token; "" for the token itself.
 	Pass string
 
@@ -72,8 +73,8 @@ type Identity struct {
 // CanAccess reports whether the identity has access to the app that has a name now. A stream keeps its identity, so
 // the answer comes from the current state.
 func (i Identity) CanAccess(app api.AppName) bool {
-	if len(i.Apps) == 0 || i.store == nil {
-		return len(i.Apps) == 0 || slices.Contains(i.Apps, app)
+	if !i.Limited() || i.store == nil {
+		return !i.Limited() || slices.Contains(i.Apps, app)
 	}
 	v := i.store.View()
 	t, ok := v.Token(i.Token)
@@ -166,7 +167,7 @@ func (g *Guard) owner(t *state.Token) (Identity, error) {
 		return Identity{}, api.Errorf(api.CodeDenied, "token %q expired on %s; ask an admin for a new one",
 			t.Name, t.Expires.UTC().Format(time.DateOnly))
 	}
-	return Identity{Token: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, store: g.store}, nil
+	return Identity{Token: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Teams: t.Teams, store: g.store}, nil
 }
 
 // IdentifyMachine returns the machine at the other end of a connection. The error has the code denied if there is no

@@ -14,9 +14,9 @@ type wrong struct {
 	All []api.Trouble
 	// Unknown says why there is no list: the leader has an older version.
 	Unknown string
-	App     api.AppName   // of the page; "" for the rack
-	Only    []api.AppName // the apps of the caller's token; empty for all
-	Partial bool          // the page is about one thing, so an empty list says nothing of the rack
+	App     api.AppName // of the page; "" for the rack
+	Only    []string    // the apps and teams of the caller's token; empty for all
+	Partial bool        // the page is about one thing, so an empty list says nothing of the rack
 }
 
 // wrong returns the troubles of an app; "" returns all that the caller may see.
@@ -25,7 +25,7 @@ func (l *call) wrong(app api.AppName) (*wrong, error) {
 		return l.seen.wrong, nil
 	}
 	all, err := l.rack.Troubles(l, app)
-	w := &wrong{All: all, App: app, Only: l.who.Apps}
+	w := &wrong{All: all, App: app, Only: l.who.Scope()}
 	if api.CodeOf(err) == api.CodeInvalid {
 		w.Unknown, err = err.Error(), nil
 	}

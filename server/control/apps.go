@@ -46,8 +46,15 @@ func (s *Server) CreateApp(ctx context.Context, r *pb.AppRequest) (*pb.Document,
 	if err := api.CheckName("app", r.GetApp()); err != nil {
 		return nil, pb.Error(err)
 	}
-	req := s.request(ctx, r.GetRequestId())
-	if _, err := s.propose(ctx, req, "app", state.CreateApp{App: api.App{Name: api.AppName(r.GetApp())}}); err != nil {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	app := api.App{Name: api.AppName(r.GetApp())}
+	if app.Team, err = s.teamFor(ctx, v, app.Name, api.TeamName(r.GetTeam()), ""); err != nil {
+		return nil, pb.Error(err)
+	}
+	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "app", state.CreateApp{App: app}); err != nil {
 		return nil, pb.Error(err)
 	}
 	return s.GetApp(ctx, r)
@@ -89,7 +96,7 @@ func appInfo(v *state.View, a *api.App, troubles []api.Trouble) api.AppInfo {
 	info := api.AppInfo{
 		Name: a.Name, Status: appStatus(v, a), Release: a.Release, Deployment: a.Deployment,
 		Locked: a.Locked, Created: a.Created, Pauses: a.Pauses, Origin: a.Origin, Expires: a.Expires,
-		Closed: a.Closed, Confined: a.Confined,
+		Closed: a.Closed, Confined: a.Confined, Team: a.Team,
 	}
 	if r, ok := v.Release(a.Release); ok {
 		info.ReleaseNumber = r.Number

@@ -43,6 +43,9 @@ func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Docum
 	}
 	app := api.App{Name: api.AppName(r.GetApp()), Origin: origin.Name, Expires: expires, Closed: origin.Closed,
 		Confined: origin.Confined || r.GetConfined()}
+	if app.Team, err = s.teamFor(ctx, v, app.Name, api.TeamName(r.GetTeam()), origin.Team); err != nil {
+		return nil, pb.Error(err)
+	}
 	req := s.request(ctx, r.GetRequestId())
 	if _, err := s.propose(ctx, req, "app", state.CreateApp{App: app}); err != nil {
 		return nil, pb.Error(err)

@@ -84,11 +84,15 @@ func (s *Server) deployAgain(
 	if err := s.checkHosts(ctx, v, release.App, release.Services); err != nil {
 		return nil, err
 	}
+	var repeats api.ReleaseID
+	if v.TeamOf(old.App) != nil {
+		repeats = old.ID
+	}
 	if _, err := s.propose(ctx, req, "release", state.CreateRelease{Release: release}); err != nil {
 		return nil, err
 	}
 	return s.deploy(ctx, req, "deployment", state.CreateDeployment{
-		AtOnce: v.Format() >= state.FormatCertificates,
+		AtOnce: v.Format() >= state.FormatCertificates, Repeats: repeats,
 		Deployment: api.Deployment{
 			ID: req.ids.Deployment(), App: release.App, Release: release.ID, Author: req.actor,
 			// The migrations of old code ran long ago.

@@ -174,7 +174,21 @@ func (f *collection) lack(err error) {
 func (c *collector) needsTimes(q history.Query) bool {
 	v := c.cfg.Store.View()
 	t, limited := c.limitedToken(c.ctx, v)
-	return limited && slices.ContainsFunc(t.Apps, func(app api.AppName) bool {
+	if !limited {
+		return false
+	}
+	names := slices.Clone(t.Apps)
+	for _, team := range t.Teams {
+		for a := range v.AppsOf(team) {
+			names = append(names, a.Name)
+		}
+	}
+	for d := range v.DeletedApps() {
+		if slices.Contains(t.Teams, d.App.Team) {
+			names = append(names, d.App.Name)
+		}
+	}
+	return slices.ContainsFunc(names, func(app api.AppName) bool {
 		spans := v.SpansOf(t, app)
 		return len(spans) > 0 && !spans.Cover(q.From.Add(-time.Hour), q.To.Add(time.Hour))
 	})

@@ -85,6 +85,9 @@ func (s *Server) createToken(
 	}
 	slices.Sort(t.Apps)
 	t.Apps = slices.Compact(t.Apps)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(r.GetTeams()))) {
+		t.Teams = append(t.Teams, api.TeamName(name))
+	}
 	if life := time.Duration(r.GetExpiresSeconds()); life != 0 {
 		if life < expiresMin/time.Second || life > expiresMax/time.Second {
 			return nil, pb.Error(api.Errorf(api.CodeInvalid, "token %q: cannot expire after %d seconds; choose %s to 10 years",
@@ -117,7 +120,7 @@ func (s *Server) createToken(
 
 // briefJoin reports whether a token lets machines join for a short time, as those of `slipway nodes add` do.
 func briefJoin(t *state.Token) bool {
-	return (t.Role == "join-"+machine.RoleAgent || t.Role == "join-"+machine.RoleServer) && len(t.Apps) == 0 &&
+	return (t.Role == "join-"+machine.RoleAgent || t.Role == "join-"+machine.RoleServer) && !t.Limited() &&
 		!t.Expires.IsZero() && t.Expires.Sub(t.Created) <= joinMax
 }
 
@@ -159,11 +162,16 @@ func (s *Server) checkToken(ctx context.Context, v *state.View, t *state.Token) 
 		}
 		return api.Errorf(api.CodeInvalid, "token %q: role %.80q is not one of %s%s", t.Name, t.Role,
 			strings.Join(roles, ", "), hint)
-	case t.Role == api.RoleAdmin && len(t.Apps) > 0:
+	case t.Role == api.RoleAdmin && t.Limited():
 		return api.Errorf(api.CodeInvalid,
 			"token %q: the role admin is for the whole rack and cannot be limited to apps; use the role deployer", t.Name)
 	case len(t.Apps) > appsMax:
 		return api.Errorf(api.CodeInvalid, "token %q: %d apps are too many, the limit is %d", t.Name, len(t.Apps), appsMax)
+	}
+	for _, team := range t.Teams {
+		if _, err := findTeam(v, team); err != nil {
+			return err
+		}
 	}
 	for _, app := range t.Apps {
 		if _, err := s.findApp(ctx, v, string(app)); err != nil {
@@ -199,7 +207,8 @@ func findToken(v *state.View, ref string) (*state.Token, error) {
 }
 
 func tokenInfo(t *state.Token) api.Token {
-	return api.Token{ID: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Created: t.Created, Expires: t.Expires}
+	return api.Token{ID: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Teams: t.Teams, Created: t.Created,
+		Expires: t.Expires}
 }
 
 // limitedToken returns the token of the caller if it is for some apps only. Callers.Visible says whether it reaches
@@ -207,7 +216,7 @@ func tokenInfo(t *state.Token) api.Token {
 func (s *Server) limitedToken(ctx context.Context, v *state.View) (*state.Token, bool) {
 	id, _, _ := s.cfg.Callers.Pass(ctx)
 	t, ok := v.Token(id)
-	return t, ok && len(t.Apps) > 0
+	return t, ok && t.Limited()
 }
 
 // reaches reports whether the caller may know about an app, which may be a deleted one.

@@ -113,9 +113,9 @@ func systemMetrics(c *call) error {
 		return err
 	}
 	who, err := c.rack.Caller(c)
-	if err == nil && len(who.Apps) > 0 {
+	if err == nil && who.Limited() {
 		err = api.Errorf(api.CodeDenied, "token %q reaches only some apps, and the metrics of the rack are about all; "+
-			"ask for those of an app: /apps/%s/metrics", cmp.Or(who.Name, who.ID), who.Apps[0])
+			"ask for those of an app: /apps/%s/metrics", cmp.Or(who.Name, who.ID), append(who.Apps, "APP")[0])
 	}
 	if err != nil {
 		return err

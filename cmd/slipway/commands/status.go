@@ -55,13 +55,10 @@ func (s CLI) printWell(ctx context.Context, rack *client.Client, app api.AppName
 		if err != nil {
 			return err
 		}
-		if len(who.Apps) == 0 {
+		if !who.Limited() {
 			return s.Println("Nothing is wrong.")
 		}
-		names = nil
-		for _, name := range who.Apps {
-			names = append(names, string(name))
-		}
+		names = who.Scope()
 	}
 	return s.Println(shell.OneLine(fmt.Sprintf("Nothing is wrong with %s.", strings.Join(names, ", "))))
 }

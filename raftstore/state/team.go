@@ -1,0 +1,265 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"path"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/raftstore/state/table"
+)
+
+// The commands about teams.
+type (
+	// PutTeam creates a team if New is set, and otherwise replaces its settings. A lower quota stops nothing.
+	PutTeam struct {
+		Team api.Team
+		New  bool `json:",omitzero"`
+	}
+	// RemoveTeam removes a team without apps, and takes it from all tokens.
+	RemoveTeam struct{ Team api.TeamName }
+	// MoveApp gives an app to a team, if it fits the quota; "" takes it out of its team.
+	MoveApp struct {
+		App  api.AppName
+		Team api.TeamName `json:",omitzero"`
+	}
+)
+
+// Type names of the commands in the log.
+func (PutTeam) Type() string    { return "put_team" }
+func (RemoveTeam) Type() string { return "remove_team" }
+func (MoveApp) Type() string    { return "move_app" }
+
+// teamCommand changes a team.
+type teamCommand interface{ changeTeam(c *change) *api.Error }
+
+// Team returns a team.
+func (v *View) Team(name api.TeamName) (*api.Team, bool) { return v.teams.Get(string(name)) }
+
+// Teams iterates over all teams.
+func (v *View) Teams() iter.Seq[*api.Team] { return v.teams.Values("") }
+
+// AppsOf iterates over the apps of a team.
+func (v *View) AppsOf(team api.TeamName) iter.Seq[*api.App] {
+	return table.Joined(v.appsOf, string(team)+"/", v.apps)
+}
+
+// TeamOf returns the team of an app; nil if it has none. It costs nothing in a rack without teams.
+func (v *View) TeamOf(app api.AppName) *api.Team {
+	if v.teams.Len() == 0 {
+		return nil
+	}
+	a, ok := v.App(app)
+	if !ok {
+		return nil
+	}
+	t, _ := v.Team(a.Team)
+	return t
+}
+
+func memberKey(a *api.App) string { return string(a.Team) + "/" + string(a.Name) }
+
+// team returns a team. The error names no others, because the caller may not see them.
+func (v *View) team(name api.TeamName) (*api.Team, *api.Error) {
+	if t, ok := v.Team(name); ok {
+		return t, nil
+	}
+	return nil, api.NotFoundSee("team", string(name), nil, "slipway teams")
+}
+
+// listMax limits the pools and the shares of a team.
+const listMax = 100
+
+func checkTeam(t *api.Team) *api.Error {
+	invalid := func(format string, args ...any) *api.Error {
+		return api.Errorf(api.CodeInvalid, "team %s: %s", t.Name, fmt.Sprintf(format, args...))
+	}
+	if err := api.CheckName("team", string(t.Name)); err != nil {
+		return api.Errorf(api.CodeInvalid, "%v", err)
+	}
+	q := &t.Quota
+	for _, l := range limitsOf(q) {
+		if l.most < 0 {
+			return invalid("the quota for %s is below 0", l.name)
+		}
+	}
+	switch {
+	case q.PriorityMax() < 1 || q.PriorityMax() > 100:
+		return invalid("priority %d is not between 1 and 100", q.PriorityMax())
+	case q.SeriesMax() < 0:
+		return invalid("the quota for series is below 0")
+	case len(q.Pools) > listMax || len(t.Shares) > listMax:
+		return invalid("it can have at most %d pools, and as many NFS directories", listMax)
+	}
+	for _, pool := range q.Pools {
+		if err := api.CheckName("pool", string(pool)); err != nil {
+			return invalid("%v", err)
+		}
+	}
+	for _, share := range t.Shares {
+		host, dir, _ := strings.Cut(share, ":")
+		if host == "" || !path.IsAbs(dir) || path.Clean(dir) != dir || len(share) > 1024 ||
+			strings.ContainsFunc(share, func(r rune) bool { return r < ' ' }) {
+			return invalid("%.80q is no directory of an NFS server; write it as files.example.org:/exports/shop", share)
+		}
+	}
+	return nil
+}
+
+func (cmd PutTeam) changeTeam(c *change) *api.Error {
+	t := cmd.Team
+	if err := checkTeam(&t); err != nil {
+		return err
+	}
+	old, missing := c.team(t.Name)
+	event := "team.changed"
+	switch {
+	case cmd.New && missing == nil:
+		return api.Errorf(api.CodeConflict, "team %q exists already; change it with: slipway teams set %s", t.Name, t.Name)
+	case cmd.New:
+		t.Created, event = c.at, "team.created"
+	case missing != nil:
+		return missing
+	default:
+		t.Created = old.Created
+	}
+	put(c, &c.teams, string(t.Name), &t)
+	for a := range c.AppsOf(t.Name) { // nodes learn the quota with the apps
+		c.changes.MarkApp(a.Name)
+	}
+	c.event(event, "", string(t.Name), teamSummary(&t))
+	return nil
+}
+
+// teamSummary describes the settings of a team.
+func teamSummary(t *api.Team) string {
+	var parts []string
+	for _, l := range limitsOf(&t.Quota) {
+		parts = append(parts, l.name+" "+l.show(l.most))
+	}
+	parts = append(parts, fmt.Sprintf("priority %d, series %d", t.Quota.PriorityMax(), t.Quota.SeriesMax()))
+	if len(t.Quota.Pools) > 0 {
+		parts = append(parts, "pools "+joined(t.Quota.Pools, " "))
+	}
+	if len(t.Shares) > 0 {
+		parts = append(parts, "NFS "+joined(t.Shares, " "))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func joined[T ~string](names []T, between string) string {
+	texts := make([]string, len(names))
+	for i, name := range names {
+		texts[i] = string(name)
+	}
+	return strings.Join(texts, between)
+}
+
+func (cmd RemoveTeam) changeTeam(c *change) *api.Error {
+	if _, err := c.team(cmd.Team); err != nil {
+		return err
+	}
+	for a := range c.AppsOf(cmd.Team) {
+		return api.Errorf(api.CodeConflict,
+			"team %s still has app %s; delete it, or move it: slipway apps move %s --team OTHER", cmd.Team, a.Name, a.Name)
+	}
+	for _, stored := range slices.Collect(c.DeletedApps()) {
+		if d := *stored; d.App.Team == cmd.Team { // a later team of this name must not get it
+			d.App.Team, d.App.Closed = "", true
+			c.saveDeletedApp(d)
+		}
+	}
+	for _, t := range slices.Collect(c.Tokens()) {
+		c.leaveTeam(t, cmd.Team)
+	}
+	drop(c, &c.teams, string(cmd.Team))
+	c.event("team.removed", "", string(cmd.Team), "")
+	return nil
+}
+
+// leaveTeam takes a team from a token. One that is then for nothing is deleted, because it would be for all apps.
+func (c *change) leaveTeam(stored *Token, team api.TeamName) {
+	if !slices.Contains(stored.Teams, team) {
+		return
+	}
+	t := *stored
+	t.Teams = slices.DeleteFunc(slices.Clone(t.Teams), func(one api.TeamName) bool { return one == team })
+	if t.Limited() {
+		c.saveToken(t)
+		c.event("token.changed", "", t.Name, tokenSummary(&t))
+		return
+	}
+	c.eraseToken(stored)
+	c.event("token.deleted", "", t.Name, tokenSummary(stored))
+}
+
+func (cmd MoveApp) changeTeam(c *change) *api.Error {
+	a, err := c.app(cmd.App)
+	if err != nil || a.Team == cmd.Team {
+		return err
+	}
+	if a.Deleting {
+		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
+	}
+	message := fmt.Sprintf("from team %s to %s", cmp.Or(a.Team, "(none)"), cmp.Or(cmd.Team, "(none)"))
+	before := memberKey(&a)
+	a.Team = cmd.Team
+	if err := c.admit(&a); err != nil {
+		return err
+	}
+	drop(c, &c.appsOf, before)
+	c.saveApp(a)
+	c.event("app.moved", a.Name, string(a.Name), message)
+	return nil
+}
+
+// admit returns an error if the team of an app, which is not among its apps yet, cannot take it as it is.
+func (c *change) admit(a *api.App) *api.Error {
+	if a.Team == "" {
+		return nil
+	}
+	t, err := c.team(a.Team)
+	if err != nil {
+		return err
+	}
+	if err := c.checkIsolation(true); err != nil {
+		return err
+	}
+	for _, id := range []api.ReleaseID{a.Release, c.TargetRelease(a)} {
+		if r, ok := c.Release(id); ok {
+			if err := checkServices(t, r, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return c.checkRoom(t, "app "+string(a.Name), c.ReservedBy(a))
+}
+
+// noteTeam lets the tokens that were made for an app remember its team, when the app is deleted. So what they create
+// under its name does not escape the quota.
+func (c *change) noteTeam(a *api.App) {
+	if a.Team == "" {
+		return
+	}
+	for _, stored := range slices.Collect(c.Tokens()) {
+		if i := slices.IndexFunc(stored.Lives, func(l appLife) bool { return l.Is(a) }); i >= 0 {
+			t := *stored
+			t.Lives = slices.Clone(t.Lives)
+			t.Lives[i].Team = a.Team
+			c.saveToken(t)
+		}
+	}
+}
+
+// FormerTeam returns the team that the token's last app of a name had when it was deleted; "" for none.
+func (t *Token) FormerTeam(name api.AppName) api.TeamName {
+	for _, l := range slices.Backward(t.Lives) {
+		if l.App == name {
+			return l.Team
+		}
+	}
+	return ""
+}
