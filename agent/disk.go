@@ -18,6 +18,8 @@ type Disks struct {
 	// Layer returns what a container has written to its own file system, which is in LayersDir; may be nil.
 	Layer     func(ctx context.Context, id api.ProcessID) (size api.Bytes, inodes int64, err error)
 	LayersDir string
+	// Team returns the team of an app, "" for none; may be nil.
+	Team func(api.AppName) api.TeamName
 }
 
 const (
@@ -90,6 +92,7 @@ type writer struct {
 
 // stopWriters stops the process that fills the disk whenever that is nearly full, until ctx ends.
 func (a *Agent) stopWriters(ctx context.Context) {
+	var volumes map[api.ProcessID]api.Bytes
 	for {
 		select {
 		case <-ctx.Done():
@@ -101,6 +104,7 @@ func (a *Agent) stopWriters(ctx context.Context) {
 			if id, why := worstWriter(d, a.writers(ctx, d.Path)); id != "" {
 				a.StopProcess(id, why)
 			}
+			volumes = a.stopOverruns(ctx, d, volumes)
 		}
 		select {
 		case <-ctx.Done():

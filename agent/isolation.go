@@ -100,8 +100,11 @@ func (n *Node) startFirewall(ctx context.Context) error {
 
 func keyOf(a *api.Assignment) api.ServiceKey { return api.ServiceKey{App: a.App, Service: a.Service} }
 
-// guard returns when the rules hold for a process that has got its network.
+// guard returns when the rules hold for a process that has got its network, or why its team may not start it.
 func (n *Node) guard(ctx context.Context, a *api.Assignment) error {
+	if err := n.agent.checkOverrun(ctx, a); err != nil {
+		return err
+	}
 	port, err := n.network.Port(a.Process)
 	if err == nil {
 		err = n.firewall.Add(ctx, a.Process, firewall.Process{Port: port, Key: keyOf(a)})

@@ -169,12 +169,14 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	w := newProcessObserver(o.Runtime, n.logs)
-	w.metrics, w.node = n.history, machine.Name
+	w.metrics, w.node, w.app = n.history, machine.Name, n.firewall.App
+	disks := o.disks(ctx)
+	disks.Team = func(app api.AppName) api.TeamName { return n.firewall.App(app).Team }
 	builds := &imageBuilder{builder: n.builder, agents: pb.NewAgentsClient(o.Server), logs: n.logs}
 	n.agent, err = New(Config{
 		Dir: o.Dir, Server: o.Server, Node: machine, Ending: o.Ending, DiskTotal: total, Runtime: o.Runtime,
 		Observer: w, Builder: builds, Floating: o.floating(), WireGuard: n.network.WireGuard,
-		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: o.disks(ctx),
+		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
 			history: n.history, observer: w},
 		Names: n.setNames, Peers: n.setPeers, Servers: o.Servers, Drains: n.drains.Set, Collect: n.collect,

@@ -8,6 +8,7 @@ import (
 	"slipway/agent/health"
 	"slipway/agent/logs"
 	"slipway/api"
+	"slipway/internal/isolation"
 	"slipway/runtime"
 )
 
@@ -26,6 +27,7 @@ type processObserver struct {
 	recordProbe func(api.ProbeResult)
 	// metrics keeps what processes have of their own; nil keeps nothing. node is the name of the node.
 	metrics scrapeStore
+	app     func(api.AppName) isolation.App // has the quota of series; may be nil
 	node    string
 
 	mu       sync.Mutex

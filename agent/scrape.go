@@ -36,7 +36,7 @@ var client = &http.Client{
 
 // scrapeStore keeps samples.
 type scrapeStore interface {
-	Add(at time.Time, samples []history.Sample) error
+	AddWithin(at time.Time, share history.Share, samples []history.Sample) error
 }
 
 // scrapeMetrics reads the metrics of the process of an assignment, at its address, until ctx ends. It writes a note
@@ -54,7 +54,12 @@ func (w *processObserver) scrapeMetrics(ctx context.Context, a *api.Assignment, 
 		if ctx.Err() != nil {
 			return // the process ends
 		}
-		_ = w.metrics.Add(time.Now(), samples) // the store logs when it cannot save
+		var share history.Share
+		if w.app != nil {
+			app := w.app(a.App)
+			share = history.Share{Owner: string(app.Team), Max: app.Series}
+		}
+		_ = w.metrics.AddWithin(time.Now(), share, samples) // the store logs when it cannot save
 		if problem != "" && !noted {
 			w.Note(a.Process, "metrics: "+problem)
 		}

@@ -174,10 +174,11 @@ func (r *run) evict(nodes *search, i int32, mine int) (eviction, bool) {
 
 // evictable returns the copies on a node that a service with priority mine can evict, lowest priority first, with their
 // priorities. One-offs and builds are never evicted, because they would lose their work. Nor are singletons, agents
-// and copies with data on the node, because they could not run elsewhere.
+// and copies with data on the node, because they could not run elsewhere. Outside its team, a service has no higher
+// priority than the quota allows now.
 func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, map[api.ProcessID]int) {
 	var out []*api.Process
-	priority := map[api.ProcessID]int{}
+	priority, team := map[api.ProcessID]int{}, r.state.TeamOf(me.App)
 	for p := range r.state.ProcessesOn(r.cluster.ids[i]) {
 		if p.Kind != api.KindService || p.Desired != api.DesiredRun || r.victims[p.ID] || p.Key() == me {
 			continue
@@ -186,6 +187,10 @@ func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, m
 		svc, inForce := r.state.Service(p.Key())
 		if !ok || !inForce || spec.Singleton || spec.Agent || keepsData(spec) {
 			continue
+		}
+		mine := mine
+		if team != nil && r.state.TeamOf(p.App) != team {
+			mine = min(mine, team.Quota.PriorityMax())
 		}
 		if n := priorityOf(r.state, svc); n <= mine-preemptGap {
 			priority[p.ID] = n

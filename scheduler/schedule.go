@@ -38,6 +38,10 @@ type State interface {
 	RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord
 	// Sharers returns the services that keep their volumes in a home, see api.ServiceSpec.Home.
 	Sharers(home api.ServiceKey) []*api.ServiceSpec
+	// TeamOf returns the team of an app; nil for none.
+	TeamOf(app api.AppName) *api.Team
+	// BuildLacks says why the quota of its team keeps a build waiting, if planned others start too; "" if it does not.
+	BuildLacks(p *api.Process, planned int) string
 }
 
 // Input holds what a pure function cannot get itself.
@@ -74,7 +78,7 @@ func (c *Cluster) Schedule(
 		}
 		r.service(svc)
 	}
-	for _, p := range pending {
+	for _, p := range r.inTurns(pending) {
 		r.pending(p)
 	}
 	return r.plan, r.wake
@@ -85,9 +89,9 @@ type run struct {
 	state    State
 	in       Input
 	cluster  *Cluster
-	builds   map[api.NodeID]int     // started by this plan
-	victims  map[api.ProcessID]bool // evicted by this plan
-	promised map[int32]bool         // nodes with room reserved for copies that wait
+	builds   map[api.NodeID][]builder // started by this plan
+	victims  map[api.ProcessID]bool   // evicted by this plan
+	promised map[int32]bool           // nodes with room reserved for copies that wait
 	// settled has the nodes where this plan places processes with volumes, by their home.
 	settled map[api.ServiceKey]api.NodeID
 	draft
@@ -234,14 +238,15 @@ func (r *run) copy(slot int, node api.NodeID, h slotHistory, g *api.Grant) api.C
 	return api.Copy{ID: r.in.IDs.Process(), Slot: slot, Node: node, Attempt: h.attempts, Cause: causeOf(h), Grant: g}
 }
 
-// buildsMax is the most builds that a node runs at once.
-const buildsMax = 4
-
 // pending assigns a node to a one-off or a build, or records why there is none.
 func (r *run) pending(p *api.Process) {
 	q := &request{key: p.Key(), spec: &api.ServiceSpec{Name: p.Service}, ask: p.Ask}
 	if p.Kind == api.KindBuild {
-		q.barred = r.busyBuilding
+		if why := r.buildLacks(p); why != "" {
+			r.plan.Pending[p.ID] = why
+			return
+		}
+		q.barred = func(node api.NodeID) string { return r.busyBuilding(p, node) }
 		if b, ok := r.state.Build(p.Build); ok {
 			q.spec.Platforms = b.Platform
 		}
@@ -278,9 +283,9 @@ func (r *run) pending(p *api.Process) {
 	}
 	if p.Kind == api.KindBuild {
 		if r.builds == nil {
-			r.builds = map[api.NodeID]int{}
+			r.builds = map[api.NodeID][]builder{}
 		}
-		r.builds[node]++
+		r.builds[node] = append(r.builds[node], r.builderOf(p))
 	}
 	r.plan.Assign = append(r.plan.Assign, api.Assign{Process: p.ID, Node: node, Grant: grant})
 }
@@ -299,18 +304,4 @@ func builtOn(s State, k api.ServiceKey) api.NodeID {
 		return ""
 	}
 	return last.Node
-}
-
-// busyBuilding returns a reason if a node already runs the most builds allowed.
-func (r *run) busyBuilding(node api.NodeID) string {
-	n := r.builds[node]
-	for p := range r.state.TransientOn(node) {
-		if p.Kind == api.KindBuild {
-			n++
-		}
-	}
-	if n < buildsMax {
-		return ""
-	}
-	return fmt.Sprintf("busy with %d builds", buildsMax)
 }

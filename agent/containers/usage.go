@@ -42,3 +42,18 @@ func (c *Engine) ScratchUsage(ctx context.Context, a *api.Assignment) (total api
 	}
 	return total, nil
 }
+
+// VolumesSize returns the disk space that the volumes of a process take together.
+func (c *Engine) VolumesSize(ctx context.Context, a *api.Assignment) (total api.Bytes, err error) {
+	for _, v := range a.Spec.Volumes {
+		if !v.Kept() {
+			continue
+		}
+		size, err := diskUsage(ctx, c.pathOf(a, v))
+		if err != nil {
+			return 0, err
+		}
+		total += size
+	}
+	return total, nil
+}

@@ -30,7 +30,7 @@ func (e element) String() string {
 		return fmt.Sprintf("%q", e.link)
 	case setSources:
 		return fmt.Sprintf("%q . %s . %s", e.link, net.HardwareAddr(e.mac), e.addr)
-	case mapApps:
+	case mapApps, mapTeams:
 		return fmt.Sprintf("%s : %d", e.addr, e.number)
 	case setMay:
 		return fmt.Sprintf("%d . %s", e.number, e.addr)
@@ -49,7 +49,7 @@ func (e element) binary() nftables.SetElement {
 		return nftables.SetElement{Key: link}
 	case setSources:
 		return nftables.SetElement{Key: slices.Concat(link, []byte(e.mac), []byte{0, 0}, e.addr.AsSlice())}
-	case mapApps:
+	case mapApps, mapTeams:
 		return nftables.SetElement{Key: e.addr.AsSlice(), Val: number}
 	case setMay:
 		return nftables.SetElement{Key: append(number, e.addr.AsSlice()...)}
@@ -69,9 +69,12 @@ func (n numbers) of(app api.AppName) uint32 {
 	return n[app]
 }
 
+// ofTeam returns the number of a team. No app has a name with a slash.
+func (n numbers) ofTeam(team api.TeamName) uint32 { return n.of(api.AppName("team/" + team)) }
+
 // rule is what the sets say about each process of a service.
 type rule struct {
-	app              uint32
+	app, team        uint32 // team is 0 for none
 	closed, confined bool
 	callers          []uint32
 }
@@ -83,12 +86,21 @@ func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) *rule {
 			r.callers = append(r.callers, n.of(app))
 		}
 	}
+	if team := p.Apps[k.App].Team; team != "" {
+		if p.ClosedBy(k) == isolation.ByTeam {
+			r.callers = append(r.callers, n.ofTeam(team))
+		}
+		if r.confined {
+			team = "" // a number that may call nothing
+		}
+		r.team = n.ofTeam(team)
+	}
 	return r
 }
 
 func (r *rule) equal(o *rule) bool {
 	return r == o || r != nil && o != nil && r.app == o.app && r.closed == o.closed && r.confined == o.confined &&
-		slices.Equal(r.callers, o.callers)
+		r.team == o.team && slices.Equal(r.callers, o.callers)
 }
 
 // elements returns those of a process with the rule; none for a nil rule.
@@ -97,6 +109,9 @@ func (r *rule) elements(a netip.Addr) (all []element) {
 		return nil
 	}
 	all = append(all, element{set: setKnown, addr: a}, element{set: mapApps, addr: a, number: r.app})
+	if r.team != 0 {
+		all = append(all, element{set: mapTeams, addr: a, number: r.team})
+	}
 	if r.closed {
 		all = append(all, element{set: setClosed, addr: a})
 	}

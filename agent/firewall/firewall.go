@@ -138,6 +138,13 @@ func (f *Firewall) Guards() bool {
 	return f.told.Policy.Guards()
 }
 
+// App returns what the policy says about an app.
+func (f *Firewall) App(name api.AppName) isolation.App {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.told.Policy.Apps[name]
+}
+
 // Add returns when the rules hold for a process that is about to start. While the servers list its address for another
 // service, it waits: other nodes would take it for a process of that one.
 func (f *Firewall) Add(ctx context.Context, id api.ProcessID, p Process) error {

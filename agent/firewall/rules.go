@@ -13,9 +13,10 @@ const (
 	setSources  = "sources"  // each with its hardware address and its address
 	setKnown    = "known"    // the addresses of all processes
 	mapApps     = "apps"     // each with the number of its app
+	mapTeams    = "teams"    // those of the apps of teams, each with the number of its team
 	setClosed   = "closed"   // those of closed services
 	setConfined = "confined" // those of confined apps
-	setMay      = "may"      // the number of an app, with a process that it may call in spite of these two
+	setMay      = "may"      // the number of an app or a team, with a process that it may call in spite of these two
 	setNodes    = "nodes"
 	setAway     = "away"
 	setStamp    = "stamp" // changes with each write, so that an old copy of the table is noticed
@@ -29,6 +30,8 @@ const setPassed, setRefused = "passed", "refused"
 // The chain runs after that of package network, and on one bridge too. It looks at each packet that a caller sends, so
 // that a connection ends when it is no longer allowed. On the bridge, a reset would not get the address of a host port
 // back, so those callers get an ICMP error.
+//
+// An NFS server trusts the address of the node, which processes have outside. So those of teams cannot call one.
 func script(table, bridge string, t *isolation.Table) string {
 	guard, first := "", "ct state != new accept"
 	if t.Policy.Guards() {
@@ -36,7 +39,8 @@ func script(table, bridge string, t *isolation.Table) string {
 		ct state related accept`
 		guard = `ct status dnat ip saddr @nodes ip daddr @closed goto end
 		ct state new ip daddr @away goto end
-		iifname BRIDGE oifname BRIDGE ip daddr != @known goto end`
+		iifname BRIDGE oifname BRIDGE ip daddr != @known goto end
+		ip daddr != NETWORK tcp dport 2049 meta mark set ip saddr map @teams meta mark set 0 goto end`
 	}
 	return strings.NewReplacer("TABLE", table, "BRIDGE", strconv.Quote(bridge), "NETWORK", t.Network.String(),
 		"MASK", t.ProcessMask().String()).Replace(`table bridge TABLE
@@ -57,6 +61,7 @@ delete table ip TABLE
 table ip TABLE {
 	set known { type ipv4_addr; }
 	map apps { type ipv4_addr : mark; }
+	map teams { type ipv4_addr : mark; }
 	set closed { type ipv4_addr; }
 	set confined { type ipv4_addr; }
 	set may { type mark . ipv4_addr; }
@@ -73,6 +78,8 @@ table ip TABLE {
 	}
 	chain check {
 		meta mark set ip saddr map @apps
+		meta mark . ip daddr @may meta mark set 0 return
+		meta mark set ip saddr map @teams
 		meta mark . ip daddr @may meta mark set 0 return
 		meta mark set 0
 		update @refused { ip saddr . ip daddr counter }

@@ -33,6 +33,8 @@ type Query struct {
 	Matchers []Matcher `json:"matchers"`
 	// Names asks for the labels of the series only.
 	Names bool `json:"names,omitempty"`
+	// Notes also asks for the series Dropped of each app that the matchers allow.
+	Notes bool `json:"notes,omitempty"`
 }
 
 // Series is what a series has in one hour.
@@ -40,6 +42,8 @@ type Series struct {
 	Labels []string `json:"labels"` // name, value, and so on
 	// Chunk has the samples, in the XOR encoding of Prometheus; see Decode. They are not always in order of time.
 	Chunk []byte `json:"chunk,omitempty"`
+	// Note means that the query has not selected it, see Query.Notes.
+	Note bool `json:"note,omitempty"`
 }
 
 // Read calls see with what a query selects, hour by hour, the oldest first. see may keep what it gets.
@@ -48,6 +52,7 @@ func (s *Store) Read(q Query, see func([]Series) error) error {
 	if err != nil {
 		return err
 	}
+	ofApp := slices.DeleteFunc(slices.Clone(matchers), func(m *labels.Matcher) bool { return m.Name != "app" })
 	hours, err := s.hours()
 	if err != nil {
 		return err
@@ -64,6 +69,9 @@ func (s *Store) Read(q Query, see func([]Series) error) error {
 		var found []Series
 		err := s.each(hour, func(key string, chunk []byte) error {
 			pairs := strings.Split(key, separator)
+			if q.Notes && len(pairs) == 4 && pairs[1] == Dropped && matches(ofApp, pairs) {
+				found = append(found, Series{Labels: pairs, Chunk: slices.Clone(chunk), Note: true})
+			}
 			if !matches(matchers, pairs) {
 				return nil
 			}

@@ -35,6 +35,9 @@ type Store struct {
 	current map[string]*series
 	saved   time.Time
 	full    bool // the limit of series was reached in this hour
+	// owned counts the series that each owner has added in this hour. dropped has the last note for each app.
+	owned   map[string]int
+	dropped map[string]time.Time
 }
 
 // Sample is one value of a series.
@@ -58,18 +61,18 @@ func (s *Store) path(hour int64) string {
 }
 
 // Add adds samples that were taken at a time.
-func (s *Store) Add(at time.Time, samples []Sample) error {
+func (s *Store) Add(at time.Time, samples []Sample) error { return s.AddWithin(at, Share{}, samples) }
+
+// AddWithin adds samples, but no more new series than a share allows.
+func (s *Store) AddWithin(at time.Time, share Share, samples []Sample) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.enter(at)
 	for _, sample := range samples {
 		one := s.current[sample.Labels]
 		if one == nil {
-			if len(s.current) >= seriesMax {
-				if !s.full {
-					s.log.Warn("metrics left out of the history: too many series in this hour", "limit", seriesMax)
-				}
-				s.full = true
+			if !s.admits(share) {
+				s.noteDropped(at, sample.Labels)
 				continue
 			}
 			one = newSeries()
@@ -95,6 +98,7 @@ func (s *Store) enter(at time.Time) {
 		}
 	}
 	s.hour, s.current, s.full, s.saved = hour, map[string]*series{}, false, at
+	s.owned, s.dropped = map[string]int{}, map[string]time.Time{}
 	damaged := 0
 	err := readFile(s.path(hour), func(labels string, chunk []byte) error {
 		// The bytes of a chunk do not say at which bit it ends, so nothing can be appended to them.

@@ -24,6 +24,9 @@ type App struct {
 	// Closed and Confined are those of api.App.
 	Closed   bool `json:"closed,omitempty"`
 	Confined bool `json:"confined,omitempty"`
+	// Team is that of api.App. Series is what its quota allows; nodes get it here, and it decides no call.
+	Team   api.TeamName `json:"team,omitempty"`
+	Series int          `json:"series,omitempty"`
 	// Allow has the services that the manifest closes, each with the apps that it lists.
 	Allow map[api.ServiceName][]api.AppName `json:"allow,omitempty"`
 	// Linked are the apps that link it, if it is a shared resource and closed.
@@ -39,13 +42,14 @@ const (
 	ByManifest Reason = "manifest"
 	ByApp      Reason = "app"
 	ByRack     Reason = "rack"
+	ByTeam     Reason = "team"     // the service is closed to the apps outside its team
 	Confined   Reason = "confined" // the caller may call no other app
 )
 
 // Refuses returns why the processes of an app may not call a service; None if they may. Nothing else decides that.
 //
 // Firewalls cannot ask for each packet. They let a call through unless ClosedBy has a reason for the service, or the
-// caller is confined. Of the others, they know those by the Callers of the service.
+// caller is confined. Of the others, they know those by the Callers of the service, and by its team.
 func (p *Policy) Refuses(from api.AppName, to api.ServiceKey) Reason {
 	callee := p.Apps[to.App]
 	switch {
@@ -54,6 +58,8 @@ func (p *Policy) Refuses(from api.AppName, to api.ServiceKey) Reason {
 	case p.Apps[from].Confined:
 		return Confined
 	case slices.Contains(callee.Allow[to.Service], from), slices.Contains(callee.Linked, from):
+		return None
+	case p.ClosedBy(to) == ByTeam && p.Apps[from].Team == callee.Team:
 		return None
 	}
 	return p.ClosedBy(to)
@@ -69,11 +75,14 @@ func (p *Policy) ClosedBy(k api.ServiceKey) Reason {
 		return ByApp
 	case p.Closed:
 		return ByRack
+	case app.Team != "":
+		return ByTeam
 	}
 	return None
 }
 
-// Callers returns the apps that may call a service although it is closed or they are confined, sorted.
+// Callers returns the apps that may call a service although it is closed or they are confined, sorted. It leaves
+// out those that only its team allows.
 func (p *Policy) Callers(to api.ServiceKey) []api.AppName {
 	app := p.Apps[to.App]
 	all := slices.Concat([]api.AppName{to.App}, app.Allow[to.Service], app.Linked)

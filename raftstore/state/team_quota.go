@@ -314,6 +314,15 @@ func checkShares(t *api.Team, r *api.Release, spec, had *api.ServiceSpec) *api.E
 	return nil
 }
 
+// ShareServers returns the NFS servers whose directories a service mounts.
+func ShareServers(spec *api.ServiceSpec) []string {
+	all := sharesOf(spec)
+	for i := range all {
+		all[i], _, _ = strings.Cut(all[i], ":")
+	}
+	return all
+}
+
 func sharesOf(spec *api.ServiceSpec) (all []string) {
 	if spec == nil {
 		return nil

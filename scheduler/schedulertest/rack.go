@@ -20,6 +20,7 @@ type Rack struct {
 	Specs     map[api.ReleaseID]map[api.ServiceName]*api.ServiceSpec
 	Builds    map[api.BuildID]*api.Build
 	Processes []*api.Process
+	Teams     map[api.AppName]*api.Team
 }
 
 // New returns a rack without nodes.
@@ -32,6 +33,12 @@ func New() *Rack {
 
 // Nodes implements scheduler.State.
 func (r *Rack) Nodes() iter.Seq[*api.Node] { return slices.Values(r.All) }
+
+// TeamOf implements scheduler.State.
+func (r *Rack) TeamOf(app api.AppName) *api.Team { return r.Teams[app] }
+
+// BuildLacks implements scheduler.State.
+func (r *Rack) BuildLacks(*api.Process, int) string { return "" }
 
 // Used implements scheduler.State.
 func (r *Rack) Used(node api.NodeID) (used api.Usage) {

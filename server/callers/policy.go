@@ -49,6 +49,9 @@ func (r *Reader) read(v *state.View, name api.AppName) {
 		return
 	}
 	app := isolation.App{Closed: a.Closed, Confined: a.Confined}
+	if t := v.TeamOf(name); t != nil {
+		app.Team, app.Series = t.Name, t.Quota.SeriesMax()
+	}
 	seen := map[api.ServiceName]bool{}
 	for _, release := range running(v, a) {
 		for i := range release.Services {
@@ -62,7 +65,7 @@ func (r *Reader) read(v *state.View, name api.AppName) {
 			seen[s.Name] = true
 		}
 	}
-	if app.Closed || app.Confined || app.Allow != nil {
+	if app.Closed || app.Confined || app.Allow != nil || app.Team != "" {
 		r.apps[name] = app
 	}
 }

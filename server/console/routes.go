@@ -25,6 +25,7 @@ func views() map[string]view {
 		"certificates": showCertificates,
 		"alerts":       showAlerts,
 		"drains":       showDrains,
+		"teams":        showTeams,
 		"tokens":       showTokens,
 
 		"apps/{app}":                           showApp,

@@ -53,8 +53,9 @@ func askNewApp(l *call) (*form, error) {
 	f := &form{
 		Title: "New app", Label: "Create", Back: Path, Tab: "new", Command: "slipway deploy -a NAME",
 		Says: "The rack creates the app, builds your source and deploys it. Without a source, the app is empty.",
-		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Hint: "shop",
-			Help: "Lower-case letters, digits and hyphens. It becomes a part of its address."}}, sourceFields()...),
+		Fields: slices.Concat([]field{{Name: "name", Label: "Name", Required: true, Hint: "shop",
+			Help: "Lower-case letters, digits and hyphens. It becomes a part of its address."}}, teamField(l),
+			sourceFields()),
 	}
 	f.do = func() (outcome, error) {
 		app := api.AppName(l.field("name"))
@@ -97,7 +98,7 @@ func (d *deploy) run() (outcome, error) {
 		return outcome{}, err
 	}
 	if d.create {
-		if _, err := d.rack.CreateApp(d, d.name); err != nil {
+		if err := d.createApp(); err != nil {
 			return outcome{}, err
 		}
 	}
@@ -105,7 +106,7 @@ func (d *deploy) run() (outcome, error) {
 	if err != nil && d.create && !unsure(err) { // the form goes on as that of the new app
 		f := d.form
 		f.Title, f.Label, f.Says = "Deploy a source to "+string(d.name), "Build and deploy", ""
-		f.To, f.Basis, f.Fields = appPath(d.name, "deploy"), string(d.release.ID), f.Fields[1:]
+		f.To, f.Basis, f.Fields = appPath(d.name, "deploy"), string(d.release.ID), f.Fields[len(f.Fields)-len(sourceFields()):]
 		err = fmt.Errorf("the app %s was created, but not deployed: %w", d.name, err)
 	}
 	if o.Warnings = slices.Concat(notes, o.Warnings); len(o.Warnings) > 0 {

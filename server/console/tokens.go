@@ -33,7 +33,8 @@ func askCreateToken(l *call) (*form, error) {
 			{Name: "name", Label: "Name", Required: true, Help: "The audit log shows it."},
 			{Name: "role", Label: "Role", Kind: "select", Options: []option{{api.RoleViewer, "viewer: reads, but no values"},
 				{api.RoleDeployer, "deployer: changes apps"}, {api.RoleAdmin, "admin: changes everything"}}},
-			{Name: "apps", Label: "Only for these apps", Help: "Separate them by spaces. Empty for all apps."},
+			{Name: "apps", Label: "Only for these apps", Help: "Separate them by spaces. Empty for all apps, unless you name teams."},
+			{Name: "teams", Label: "And for the apps of these teams", Help: "It can also create apps in them."},
 			{Name: "expires", Label: "It expires", Kind: "select", Options: lives, Value: "2160h"},
 		},
 		Command: "slipway tokens create NAME --role ROLE",
@@ -45,6 +46,9 @@ func askCreateToken(l *call) (*form, error) {
 			t := client.NewToken{Name: l.field("name"), Role: l.field("role"), Life: life}
 			for app := range strings.FieldsSeq(strings.ReplaceAll(l.field("apps"), ",", " ")) {
 				t.Apps = append(t.Apps, api.AppName(app))
+			}
+			for team := range strings.FieldsSeq(strings.ReplaceAll(l.field("teams"), ",", " ")) {
+				t.Teams = append(t.Teams, api.TeamName(team))
 			}
 			made, value, err := l.rack.CreateToken(l, t)
 			return outcome{Title: "Token " + made.Name, Values: []secret{{"Secret", value}},

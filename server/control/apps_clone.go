@@ -65,6 +65,10 @@ func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Docum
 func (s *Server) fillCopy(
 	ctx context.Context, r *pb.CloneAppRequest, release *api.Release, build *api.Build,
 ) (api.BuildID, error) {
+	sized := &api.Release{App: api.AppName(r.GetApp()), Services: release.Services, Managed: release.Managed}
+	if err := s.cfg.Store.View().CheckQuota(sized); err != nil { // or the clone would stay, and could not be deployed
+		return "", err
+	}
 	env, err := s.releaseEnv(release)
 	if err != nil {
 		return "", err

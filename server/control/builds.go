@@ -95,6 +95,9 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb
 		if err := s.checkVersions(ctx, v, a.Name, build.Services, nil); err != nil {
 			return nil, pb.Error(err)
 		}
+		if err := v.CheckQuota(planned(a.Name, build.Services)); err != nil {
+			return nil, pb.Error(err)
+		}
 		if err := checkPrivileges(v, build.Services); err != nil {
 			return nil, pb.Error(err)
 		}

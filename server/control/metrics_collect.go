@@ -131,7 +131,7 @@ type collection struct {
 // collect asks all servers and nodes.
 func (c *collector) collect(ctx context.Context, q history.Query) (*collection, error) {
 	found := &collection{query: q, visible: c.visible, names: q.Names, series: map[string][]point{}}
-	q.Names = q.Names && !c.needsTimes(q)
+	q.Names, q.Notes = q.Names && !c.needsTimes(q), !c.own
 	if c.cfg.History != nil {
 		if err := c.cfg.History(q, found.add); err != nil {
 			return nil, err
@@ -259,6 +259,10 @@ func (f *collection) add(part []history.Series) error {
 	defer f.mu.Unlock()
 	from, to := f.query.From.UnixMilli(), f.query.To.UnixMilli()
 	for _, s := range part {
+		if s.Note {
+			f.warnDropped(s)
+			continue
+		}
 		spans := f.visible(s.Labels)
 		if len(s.Labels)%2 != 0 || len(spans) == 0 {
 			continue

@@ -103,7 +103,7 @@ func (s *Server) teamFor(
 		return "", api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway teams", t.Name, team)
 	}
 	if _, exists := v.App(app); !exists && spokenFor(v, t, app) {
-		return "", api.Errorf(api.CodeConflict, "others count on the name %q: a deleted app, a token or an allow list "+
+		return "", api.Errorf(api.CodeDenied, "others count on the name %q: a deleted app, a token or an allow list "+
 			"has it; choose another, or ask an admin to run: slipway apps create %s --team %s", app, app, team)
 	}
 	return team, nil

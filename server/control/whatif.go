@@ -21,7 +21,11 @@ func (q *Inspector) WhatIf(r *pb.WhatIfRequest) (api.WhatIf, error) {
 	if err != nil {
 		return api.WhatIf{}, err
 	}
-	return q.Scheduler.WhatIf(q.View, c, q.Now, q.IDs)
+	w, err := q.Scheduler.WhatIf(q.View, c, q.Now, q.IDs)
+	if w.Quota = quotaFor(q.View, api.AppName(r.GetApp()), c); w.Quota != "" {
+		w.Fits = false
+	}
+	return w, err
 }
 
 // change parses a request.
@@ -188,7 +192,7 @@ func (s *Server) WhatIf(ctx context.Context, r *pb.WhatIfRequest) (*pb.Document,
 		return !s.cfg.Callers.Visible(ctx, x.App)
 	})
 	if len(w.Services) < all {
-		w.Fits = !slices.ContainsFunc(w.Services, func(x api.WhatIfService) bool { return x.Missing > 0 })
+		w.Fits = w.Quota == "" && !slices.ContainsFunc(w.Services, func(x api.WhatIfService) bool { return x.Missing > 0 })
 	}
 	return document(w, nil)
 }

@@ -127,6 +127,7 @@ func (w *whyBuilder) add(at time.Time, object, format string, args ...any) {
 func (w *whyBuilder) app(a *api.App) {
 	w.Status = appStatus(w.view, a)
 	w.pauses(a)
+	w.quota(a)
 	w.losses(w.view.Volumes(a.Name))
 	for b := range w.view.Builds(a.Name) {
 		if waits := buildWaitingReason(w.view, b); waits != "" {
@@ -309,6 +310,9 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 	}
 	if auto := info.Auto; auto != nil {
 		w.add(auto.At, name, "was scaled to %d by its load: %s", auto.Count, auto.Reason)
+		if auto.Quota != "" {
+			w.add(auto.At, name, "stays at %d: %s", auto.Count, auto.Quota)
+		}
 	}
 	key := api.ServiceKey{App: a.Name, Service: spec.Name}
 	w.losses(w.view.VolumesOf(spec.HomeIn(a.Name)))

@@ -93,6 +93,6 @@ func listApps(c *call) error {
 }
 
 func createApp(c *call) error {
-	a, err := c.rack.CreateApp(c, api.AppName(c.text("name")))
+	a, err := c.rack.CreateTeamApp(c, api.AppName(c.text("name")), api.TeamName(c.text("team")))
 	return c.json(shapes.AppOf(a), err)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,13 +25,7 @@ func (s CLI) appsCommand() *cobra.Command {
 			Use: "list", Short: "List apps", Long: "List the apps of the rack.", Example: "  slipway apps list",
 			Run: func(ctx context.Context, _ []string) error { return s.listApps(ctx) },
 		}),
-		s.NewCommand(shell.Command{
-			Use: "create [NAME]", Short: "Create an app", Example: "  slipway apps create hello", Args: shell.Between(0, 1),
-			Long: "Create an app. Its name is part of its domain: <service>.<app>.<domain of the rack>.",
-			Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
-				return s.createApp(ctx, rack, app)
-			}),
-		}),
+		s.createAppCommand(), s.moveAppCommand(),
 		s.NewCommand(shell.Command{
 			Use: "info [NAME]", Names: shell.AppNames, Short: "Describe an app", Long: "Describe an app.",
 			Example: "  slipway apps info hello", Args: shell.Between(0, 1),
@@ -109,6 +104,10 @@ func (s CLI) listApps(ctx context.Context) error {
 	}
 	return s.Print(apps, func() error {
 		var rows [][]string
+		head := []string{"APP", "STATUS", "RELEASE"}
+		if slices.ContainsFunc(apps, func(a api.AppInfo) bool { return a.Team != "" }) {
+			head = append(head, "TEAM")
+		}
 		for _, a := range apps {
 			status := statusText(&a)
 			if paused := s.pausesText(a.Pauses); paused != "" {
@@ -117,9 +116,10 @@ func (s CLI) listApps(ctx context.Context) error {
 			if end := s.Until(a.Expires); end != "" {
 				status += ", " + end
 			}
-			rows = append(rows, []string{string(a.Name), status, s.releaseName(a.Release, a.ReleaseNumber)})
+			row := []string{string(a.Name), status, s.releaseName(a.Release, a.ReleaseNumber), string(a.Team)}
+			rows = append(rows, row[:len(head)])
 		}
-		return s.Table([]string{"APP", "STATUS", "RELEASE"}, rows)
+		return s.Table(head, rows)
 	})
 }
 
@@ -140,11 +140,14 @@ func downText(a *api.AppInfo) string {
 	return text
 }
 
-func (s CLI) createApp(ctx context.Context, rack *client.Client, app api.AppName) error {
+func (s CLI) createApp(ctx context.Context, rack *client.Client, app api.AppName, team api.TeamName) error {
 	var info api.AppInfo
 	err := s.Step("Creating "+string(app), func() (string, error) {
 		var err error
-		info, err = rack.CreateApp(ctx, app)
+		info, err = rack.CreateTeamApp(ctx, app, team)
+		if info.Team != "" {
+			return "team " + string(info.Team), err
+		}
 		return "", err
 	})
 	if err != nil {
@@ -166,7 +169,7 @@ func (s CLI) appInfo(ctx context.Context, rack *client.Client, app api.AppName) 
 		if info.Locked {
 			locked = "true"
 		}
-		return s.PrintFields("Name", string(info.Name), "Status", downText(&info),
+		return s.PrintFields("Name", string(info.Name), "Team", string(info.Team), "Status", downText(&info),
 			"Troubles", strings.Join(info.Troubles.All(), ", "), "Locked", locked,
 			"Release", string(info.Release),
 			"Deployment", string(info.Deployment), "Created", s.Ago(info.Created),

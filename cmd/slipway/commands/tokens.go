@@ -40,7 +40,7 @@ func (s CLI) tokensCommand() *cobra.Command {
 
 func (s CLI) createTokenCommand() *cobra.Command {
 	t, expires, secretOnly := client.NewToken{}, "", false
-	var apps []string
+	var apps, teams []string
 	c := s.NewCommand(shell.Command{
 		Use: "create NAME", Short: "Create a token", Args: shell.Between(1, 1),
 		Long: "Create a token and print its secret. It is shown only once. The audit log names the holder of the\n" +
@@ -51,6 +51,9 @@ func (s CLI) createTokenCommand() *cobra.Command {
 			t.Name = args[0]
 			for _, app := range apps {
 				t.Apps = append(t.Apps, api.AppName(app))
+			}
+			for _, team := range teams {
+				t.Teams = append(t.Teams, api.TeamName(team))
 			}
 			var err error
 			if t.Life, err = shell.ParseLife(expires); err != nil {
@@ -64,6 +67,7 @@ func (s CLI) createTokenCommand() *cobra.Command {
 	})
 	c.Flags().StringVar(&t.Role, "role", "", "admin, deployer or viewer")
 	c.Flags().StringArrayVarP(&apps, "app", "a", nil, "limit it to this app; may be repeated (default: all apps)")
+	c.Flags().StringArrayVar(&teams, "team", nil, "limit it to the apps of this team, beside --app; may be repeated")
 	c.Flags().StringVar(&expires, "expires", "", "when it expires: 90d, 12h (default: never)")
 	c.Flags().BoolVar(&secretOnly, "secret-only", false, "print nothing but the secret to standard output")
 	return c
@@ -91,12 +95,12 @@ func (s CLI) listTokens(ctx context.Context, all bool) error {
 }
 
 func tokenApps(t api.Token) string {
-	if len(t.Apps) == 0 {
+	if !t.Limited() {
 		return "all apps"
 	}
-	names := make([]string, len(t.Apps))
+	names := t.Scope()
 	for i, a := range t.Apps {
-		if names[i] = string(a); slices.Contains(t.Deleted, a) {
+		if slices.Contains(t.Deleted, a) {
 			names[i] += " (deleted)"
 		}
 	}

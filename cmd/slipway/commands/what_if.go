@@ -176,6 +176,8 @@ func (s CLI) PrintWhatIf(w api.WhatIf) error {
 	}
 	verdict := "every copy that is wanted has a place"
 	switch {
+	case w.Quota != "":
+		verdict = "the rack refuses it: " + w.Quota
 	case !w.Fits && missing == 1:
 		verdict = "1 copy has no place"
 	case !w.Fits:

@@ -108,7 +108,7 @@ func (s *step) rooms(c count) (out []Room) {
 		if spec, ok := s.v.Spec(p.Release, p.Service); ok && p.Kind != api.KindBuild {
 			pool = spec.PoolName()
 		}
-		if p.Waiting != "" && pool == s.f.Pool {
+		if p.Waiting != "" && pool == s.f.Pool && (p.Kind != api.KindBuild || s.v.BuildLacks(p, 0) == "") {
 			out = append(out, Room{Ask: p.Ask, Count: 1})
 		}
 	}

@@ -1,0 +1,266 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	scalars "slipway/manifest/values"
+)
+
+func (s CLI) teamsCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "teams", Short: "List and change teams and their quotas", Run: s.listTeams,
+		Long: "List the teams, with what they reserve and their quotas. A team owns apps, which can call each other\n" +
+			"and are closed to all others.",
+		Example: "  slipway teams\n  slipway teams create shop --cpu 4000 --memory 8GiB",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List teams", Long: "List the teams that your token is for.",
+			Example: "  slipway teams list", Run: s.listTeams}),
+		s.NewCommand(shell.Command{Use: "info TEAM", Short: "Describe a team", Args: shell.Between(1, 1),
+			Long: "Show the quota of a team, and what each of its apps reserves.", Example: "  slipway teams info shop",
+			Run: s.teamInfo}),
+		s.putTeamCommand(shell.Command{Use: "create TEAM", Short: "Create a team",
+			Long:    "Create a team. What you leave out has no limit, except priority, series and NFS.",
+			Example: "  slipway teams create shop --cpu 4000 --memory 8GiB --apps 10"}, true),
+		s.putTeamCommand(shell.Command{Use: "set TEAM", Short: "Change the quota of a team",
+			Long: "Change the quota of a team. What you leave out stays, and none brings the default back. A lower quota\n" +
+				"stops nothing.",
+			Example: "  slipway teams set shop --memory 16GiB --cpu none"}, false),
+		s.NewCommand(shell.Command{Use: "remove TEAM", Short: "Remove a team", Args: shell.Between(1, 1),
+			Long:    "Remove a team that has no apps. Tokens that are for nothing else are revoked.",
+			Example: "  slipway teams remove shop", Run: s.removeTeam}),
+	)
+	return c
+}
+
+func (s CLI) putTeamCommand(about shell.Command, create bool) *cobra.Command {
+	var c *cobra.Command
+	about.Args = shell.Between(1, 1)
+	about.Run = func(ctx context.Context, args []string) error {
+		info := api.TeamInfo{Team: api.Team{Name: api.TeamName(args[0])}}
+		if err := setQuota(&info.Team, c.Flags()); err != nil { // before any call
+			return err
+		}
+		rack, err := s.Connect(ctx)
+		if err != nil {
+			return err
+		}
+		verb, put := "Creating", rack.CreateTeam
+		if !create {
+			verb, put = "Changing", rack.SetTeam
+			if info, err = rack.Team(ctx, info.Name); err != nil {
+				return err
+			}
+			_ = setQuota(&info.Team, c.Flags()) // the flags were valid above
+		}
+		err = s.Step(verb+" team "+shell.OneLine(args[0]), func() (string, error) {
+			info, err = put(ctx, info.Team)
+			return strings.Join(info.Over, "; "), err
+		})
+		if err != nil {
+			return err
+		}
+		return s.Print(info, shell.Nothing)
+	}
+	c = s.NewCommand(about)
+	f := c.Flags()
+	f.String("cpu", "", "CPU that its apps may reserve; 1000 is one core")
+	f.String("memory", "", "memory that they may reserve, such as 8GiB")
+	f.String("disk", "", "disk space that they may reserve, such as 100GiB")
+	f.String("gpus", "", "GPUs that they may reserve")
+	f.String("apps", "", "how many apps it may have, without previews")
+	f.String("previews", "", "how many previews it may have")
+	f.String("priority", "", "highest priority of its services (default 50)")
+	f.String("series", "", "metric series that each node keeps for it in an hour (default 5000)")
+	f.StringArray("pool", nil, "pool that it may use; may be repeated (default: all)")
+	f.StringArray("nfs", nil, "NFS directory that it may mount, HOST:/DIRECTORY; may be repeated (default: none)")
+	return c
+}
+
+// setQuota changes what the flags name.
+func setQuota(t *api.Team, flags *pflag.FlagSet) error {
+	q := &t.Quota
+	setList(&q.Pools, flags, "pool")
+	setList(&t.Shares, flags, "nfs")
+	for _, err := range []error{
+		setLimit(&q.CPU, flags, "cpu", wholeNumber), setLimit(&q.Memory, flags, "memory", quotaSize),
+		setLimit(&q.Disk, flags, "disk", quotaSize), setLimit(&q.GPUs, flags, "gpus", wholeNumber),
+		setLimit(&q.Apps, flags, "apps", wholeNumber), setLimit(&q.Previews, flags, "previews", wholeNumber),
+		setLimit(&q.Priority, flags, "priority", wholeNumber), setLimit(&q.Series, flags, "series", wholeNumber),
+	} {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wholeNumber and quotaSize return a limit, or what the text should be.
+func wholeNumber(text string) (n int64, want string) {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 && n <= math.MaxInt32 {
+		return n, ""
+	}
+	return 0, "a whole number"
+}
+
+func quotaSize(text string) (n int64, want string) {
+	size, ok := scalars.ParseBytes(text)
+	if _, bare := strconv.ParseFloat(text, 64); text != "0" && (!ok || bare == nil) {
+		return 0, "a size with a unit, such as 512MiB or 8GiB"
+	}
+	return int64(size), ""
+}
+
+func setLimit[T ~int | ~int64](limit **T, flags *pflag.FlagSet, name string, read func(string) (int64, string)) error {
+	if !flags.Changed(name) {
+		return nil
+	}
+	text := flags.Lookup(name).Value.String()
+	if *limit = nil; text == "none" {
+		return nil
+	}
+	n, want := read(text)
+	if want != "" {
+		return shell.Usage("--%s %.40q is not %s, nor none", name, text, want)
+	}
+	*limit = new(T(n))
+	return nil
+}
+
+func setList[T ~string](list *[]T, flags *pflag.FlagSet, name string) {
+	if !flags.Changed(name) {
+		return
+	}
+	texts, _ := flags.GetStringArray(name) // the flag has this type
+	*list = nil
+	for _, text := range slices.Compact(slices.Sorted(slices.Values(texts))) {
+		if text != "none" {
+			*list = append(*list, T(text))
+		}
+	}
+}
+
+// ofLimit returns an amount, with its limit if there is one.
+func ofLimit[T api.MilliCPU | api.Bytes | int](used T, limit *T) string {
+	if limit == nil {
+		return fmt.Sprint(used)
+	}
+	return fmt.Sprintf("%v of %v", used, *limit)
+}
+
+func reservedCells(r api.Reserved, q api.Quota) []string {
+	return []string{ofLimit(r.CPU, q.CPU), ofLimit(r.Memory, q.Memory), ofLimit(r.Disk, q.Disk), ofLimit(r.GPUs, q.GPUs)}
+}
+
+func (s CLI) listTeams(ctx context.Context, _ []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	teams, err := rack.Teams(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(teams, func() error {
+		var rows [][]string
+		for _, t := range teams {
+			rows = append(rows, append([]string{string(t.Name), ofLimit(t.Reserved.Apps, t.Quota.Apps),
+				ofLimit(t.Reserved.Previews, t.Quota.Previews)}, reservedCells(t.Reserved, t.Quota)...))
+		}
+		return s.Table([]string{"TEAM", "APPS", "PREVIEWS", "CPU", "MEMORY", "DISK", "GPUS"}, rows)
+	})
+}
+
+func (s CLI) teamInfo(ctx context.Context, args []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := rack.Team(ctx, api.TeamName(args[0]))
+	if err != nil {
+		return err
+	}
+	return s.Print(t, func() error {
+		r, q := t.Reserved, t.Quota
+		err := s.PrintFields("Name", string(t.Name), "Apps", ofLimit(r.Apps, q.Apps),
+			"Previews", ofLimit(r.Previews, q.Previews), "CPU", ofLimit(r.CPU, q.CPU), "Memory", ofLimit(r.Memory, q.Memory),
+			"Disk", ofLimit(r.Disk, q.Disk), "GPUs", ofLimit(r.GPUs, q.GPUs),
+			"Priority", fmt.Sprint("up to ", q.PriorityMax()), "Series", fmt.Sprint(q.SeriesMax(), " on each node"),
+			"Pools", strings.Trim(fmt.Sprint(q.Pools), "[]"), "NFS", strings.Join(t.Shares, " "),
+			"Over", strings.Join(t.Over, "; "))
+		if err != nil || len(t.Apps) == 0 {
+			return err
+		}
+		var rows [][]string
+		for _, a := range t.Apps {
+			rows = append(rows, append([]string{string(a.Name)}, reservedCells(a.Reserved, api.Quota{})...))
+		}
+		if err := s.Println(""); err != nil {
+			return err
+		}
+		return s.Table([]string{"APP", "CPU", "MEMORY", "DISK", "GPUS"}, rows)
+	})
+}
+
+func (s CLI) removeTeam(ctx context.Context, args []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	err = s.Step("Removing team "+shell.OneLine(args[0]), func() (string, error) {
+		return "", rack.RemoveTeam(ctx, api.TeamName(args[0]))
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"team": args[0], "deleted": true}, shell.Nothing)
+}
+
+func (s CLI) createAppCommand() *cobra.Command {
+	team := ""
+	c := s.NewCommand(shell.Command{
+		Use: "create [NAME]", Short: "Create an app", Example: "  slipway apps create hello", Args: shell.Between(0, 1),
+		Long: "Create an app. Its name is part of its domain: <service>.<app>.<domain of the rack>.",
+		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
+			return s.createApp(ctx, rack, app, api.TeamName(team))
+		}),
+	})
+	c.Flags().StringVar(&team, "team", "", "team that owns it (default: that of your token)")
+	return c
+}
+
+func (s CLI) moveAppCommand() *cobra.Command {
+	team, none := "", false
+	c := s.NewCommand(shell.Command{
+		Use: "move [NAME]", Names: shell.AppNames, Short: "Give an app to a team", Args: shell.Between(0, 1),
+		Long: "Give an app to a team, if it fits its quota. From then on, apps outside the team cannot call it, unless\n" +
+			"allow lists them; see who calls it with: slipway network. No process restarts.",
+		Example: "  slipway apps move hello --team shop\n  slipway apps move hello --no-team",
+		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
+			if (team != "") == none {
+				return shell.Usage("give either --team TEAM or --no-team")
+			}
+			err := s.Step("Moving "+string(app), func() (string, error) {
+				return "", rack.MoveApp(ctx, app, api.TeamName(team))
+			})
+			if err != nil {
+				return err
+			}
+			return s.Print(map[string]string{"app": string(app), "team": team}, shell.Nothing)
+		}),
+	})
+	c.Flags().StringVar(&team, "team", "", "its new team")
+	c.Flags().BoolVar(&none, "no-team", false, "take it out of its team")
+	return c
+}

@@ -1,0 +1,37 @@
+package console
+
+import (
+	"slipway/api"
+)
+
+// showTeams lists the teams that the caller may see, with their quotas.
+func showTeams(l *call) (*page, error) {
+	all, err := l.rack.Teams(l)
+	return &page{Title: "Teams", Tab: "teams", Parts: []part{{ID: "teams", Data: all}}}, err
+}
+
+// teamField returns the choice of the team of a new app; nothing if the caller has none to make.
+func teamField(l *call) []field {
+	f := field{Name: "team", Label: "Team", Kind: "select", Help: "Only its apps can call the new one."}
+	if l.who.Limited() {
+		for _, name := range l.who.Teams {
+			f.Options = append(f.Options, option{string(name), string(name)})
+		}
+	} else {
+		all, _ := l.rack.Teams(l) // an older leader has none
+		f.Options = []option{{"", "none"}}
+		for _, t := range all {
+			f.Options = append(f.Options, option{string(t.Name), string(t.Name)})
+		}
+	}
+	if len(f.Options) < 2 {
+		return nil
+	}
+	return []field{f}
+}
+
+// createApp creates the app of the form, in the team that was chosen.
+func (d *deploy) createApp() error {
+	_, err := d.rack.CreateTeamApp(d, d.name, api.TeamName(d.field("team")))
+	return err
+}
