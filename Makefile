@@ -11,7 +11,7 @@ export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
 .PHONY: up down cluster cluster-down clean build cli install node browser test check race lint bench properties schemas sim chaos soak aws edge ramp init real recoveries failover data alerts quotas machines vm engine arm64 mutants generate reference fmt deb release audit
-.PHONY: floating reproducible isolation
+.PHONY: floating reproducible isolation teams
 
 ## up: install what is missing, build, start a rack in the background, deploy examples/hello;
 ##     with DOMAIN=apps.example.com: make a rack of this machine that is open to the world (docs/install.md)
@@ -258,6 +258,11 @@ encryption: node
 isolation: node
 	scripts/firewalls.sh bin/tools/firewalls
 	$(GO) test -count=1 -timeout 60m -v -run TestIsolation ./e2e/cluster -args -isolation -firewalls $(CURDIR)/bin/tools/firewalls
+
+## teams: one team tries to harm another, on a rack of two nodes; some minutes
+teams: node
+	$(GO) test -count=1 -run TestLinkLocalAddressesAreClosed ./agent/network
+	$(GO) test -count=1 -timeout 30m -v -run TestTeams ./e2e/cluster -args -teams
 
 ## quotas: storage as a limit on ext4 and XFS, in a small virtual machine; a minute
 quotas:

@@ -35,6 +35,7 @@ var commands = func() map[string]reflect.Type {
 		PutChannel{}, RemoveChannel{}, TellChannel{}, NoteDelivery{}, SetSilence{}, SetFiring{},
 		PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
 		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{},
+		PutTeam{}, RemoveTeam{}, MoveApp{},
 		OpenPass{}, EndPass{},
 		SetAccount{}, RemoveAccount{}, MoveResource{}, NoteResource{}, PutValues{}, PutAuthorities{}, PutImportPassword{},
 	} {

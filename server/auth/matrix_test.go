@@ -100,7 +100,13 @@ func newFixture(t *testing.T) *fixture {
 			t.Fatal(r.Err)
 		}
 	}
+	apply(state.PutTeam{Team: api.Team{Name: "red"}, New: true})
+	apply(state.PutTeam{Team: api.Team{Name: "blue"}, New: true})
+	for name, team := range map[api.AppName]api.TeamName{"hello": "red", "theirs": "blue", "nobodys": ""} {
+		apply(state.CreateApp{App: api.App{Name: name, Team: team}})
+	}
 	for name, token := range map[string]state.Token{
+		"team": {Role: RoleDeployer, Teams: []api.TeamName{"red"}}, "other-team": {Role: RoleDeployer, Teams: []api.TeamName{"blue"}},
 		"admin": {Role: RoleAdmin}, "deployer": {Role: RoleDeployer}, "viewer": {Role: RoleViewer},
 		"join-agent": {Role: RoleJoinAgent}, "join-server": {Role: RoleJoinServer}, "no-role": {}, "other-role": {Role: "owner"},
 		"scoped": {Role: RoleDeployer, Apps: []api.AppName{"hello"}}, "expired": {Role: RoleAdmin, Expires: now},
@@ -277,7 +283,7 @@ func TestEveryMethodHasARight(t *testing.T) {
 // The matrix of roles and methods, to be read in testdata/matrix.txt. UPDATE=1 rewrites it.
 func TestMatrix(t *testing.T) {
 	f := newFixture(t)
-	roles := []string{"admin", "deployer", "viewer", "node", "server", "join-agent", "join-server", "other-rack", "other-ca", "an-app's-cert", "no-role", "other-role", "expired", "revoked", "unknown", "nobody"}
+	roles := []string{"admin", "deployer", "viewer", "node", "server", "join-agent", "join-server", "other-rack", "other-ca", "an-app's-cert", "no-role", "other-role", "expired", "revoked", "unknown", "nobody", "team", "other-team"}
 	var b strings.Builder
 	row := func(name string, cell func(who string) string) {
 		fmt.Fprintf(&b, "%-30s", name)

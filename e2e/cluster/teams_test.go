@@ -1,0 +1,180 @@
+package cluster
+
+import (
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/e2e/rig"
+)
+
+var shareRack = flag.Bool("teams", false, "run TestTeams, which takes minutes")
+
+// shared is a rack of two nodes. Team red tries to harm team blue, whose app blog must keep its processes.
+type shared struct {
+	*isolated
+	secrets map[string]string // of the teams' tokens
+}
+
+// TestTeams tries each way in which one team could harm another.
+func TestTeams(t *testing.T) {
+	if !*shareRack {
+		t.Skip("run: make teams")
+	}
+	data := []string{t.TempDir(), smallDisk(t), t.TempDir()}
+	r := shared{&isolated{rack: &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 2, Data: data})}}, map[string]string{}}
+	r.BaseImages("busybox")
+	for _, team := range []string{"red", "blue"} {
+		r.Must("teams", "create", team, "--cpu", "500", "--memory", "4GiB", "--series", "1500")
+		r.secrets[team] = strings.TrimSpace(r.Must("tokens", "create", team, "--role", "deployer", "--team", team, "--secret-only"))
+	}
+	r.deploys("blue", "blog", blog(""))
+	r.deploys("blue", "feed", "services:\n  web:"+serves)
+	r.deploys("red", "shop", "services:\n  web:"+serves)
+	r.put("wiki", "services:\n  web:"+serves)
+	before := fmt.Sprint(r.copies("blog")[0].ID, r.copies("blog")[1].ID)
+	for _, step := range []struct {
+		name string
+		run  func(shared)
+	}{
+		{"network", shared.network}, {"NFS", shared.nfs}, {"priority", shared.priority}, {"series", shared.series},
+		{"builds", shared.builds}, {"disk", shared.disk},
+	} {
+		t.Run(step.name, func(t *testing.T) {
+			r := shared{&isolated{rack: &rack{r.On(t)}}, r.secrets}
+			step.run(r)
+			if now := fmt.Sprint(r.copies("blog")[0].ID, r.copies("blog")[1].ID); now != before {
+				t.Errorf("blog has %s, and had %s", now, before)
+			}
+			r.reaches("blog", "blog", hello)
+		})
+	}
+}
+
+func blog(more string) string {
+	return "services:\n  web:" + serves + more + "    tls: {redirect: false}\n    whitelist: 192.0.2.0/24\n"
+}
+
+// as runs the CLI with the token of a team.
+func (r shared) as(team string, args ...string) (string, error) {
+	cmd := r.CLI(r.T.Context(), args...)
+	cmd.Env = append(cmd.Env, "SLIPWAY_TOKEN="+r.secrets[team])
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (r shared) deploys(team, app, manifest string) {
+	r.T.Helper()
+	if out, err := r.as(team, "deploy", r.source(app, manifest), "-a", app); err != nil {
+		r.T.Fatalf("deploy %s: %v\n%s", app, err, out)
+	}
+}
+
+func (r shared) refuses(manifest, why string) {
+	r.T.Helper()
+	if out, err := r.as("red", "deploy", r.source("shop", manifest), "-a", "shop"); err == nil || !strings.Contains(out, why) {
+		r.T.Errorf("%v, want %q:\n%s", err, why, out)
+	}
+}
+
+func (r shared) network() {
+	r.reaches("feed", "blog", hello)
+	r.reaches("shop", "blog", refused)
+	r.reaches("wiki", "blog", refused)
+	r.reaches("shop", "wiki", hello)
+	r.gets("shop", "--header 'Host: web.blog."+rig.Domain+"' http://"+r.Nodes()[0].Host.Addr().String()+"/", forbidden)
+	r.mentions(r.Must("why", "-a", "shop"), "belongs to a team")
+	r.deploys("blue", "feed", "services:\n  web:"+serves+"    allow: [shop]\n")
+	r.reaches("shop", "feed", hello)
+	r.Must("network", "close", "feed", "--outgoing")
+	r.reaches("feed", "blog", refused)
+	if out, err := r.as("red", "apps"); err != nil || !strings.Contains(out, "shop") || strings.Contains(out, "blog") {
+		r.T.Errorf("red sees: %v\n%s", err, out)
+	}
+}
+
+// nfs has a web server at the port of NFS, on the host of the rack's server.
+func (r shared) nfs() {
+	host := r.Servers()[0].Host
+	at := host.Addr().String()
+	var l net.Listener
+	r.must(host.Within(func() (err error) { l, err = net.Listen("tcp", at+":2049"); return err }))
+	defer l.Close()
+	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, hello) }))
+	r.gets("wiki", "http://"+at+":2049/", hello)
+	r.gets("shop", "http://"+at+":2049/", refused)
+	r.Must("teams", "set", "blue", "--nfs", at+":/blue")
+	r.refuses("services:\n  web:"+serves+"    volumeOptions:\n      - nfs: {server: "+at+", path: /blue, mountPath: /data}\n",
+		"no NFS directory of team red")
+}
+
+func (r shared) priority() {
+	r.refuses("services:\n  web:"+serves+"    priority: 100\n", "the quota of team red allows 50")
+	r.refuses("services:\n  web:"+strings.Replace(serves, "cpu: 20", "cpu: 900", 1), "the quota of team red for cpu is 0.5")
+}
+
+// series has copies that name 900 new series for each scrape.
+func (r shared) series() {
+	r.deploys("red", "churn", "services:\n  web:"+strings.Replace(serves, "exec httpd -f",
+		`(while sleep 3; do seq 900 | sed "s/.*/calls{id=\"&-$$(date +%s)\"} 1/" >/tmp/m; mv /tmp/m /tmp/w/metrics; done) & exec httpd -f`, 1)+
+		"    metrics: {path: /metrics}\n")
+	r.says("metrics --query count(calls) -a churn", "series of app churn are missing")
+	r.deploys("blue", "feed", "services:\n  web:"+serves+"    metrics: {path: /metrics}\n")
+	r.says("metrics --query jobs --json -a feed", `"service"`)
+	if out := r.Must("metrics", "--query", "jobs", "-a", "feed"); strings.Contains(out, "missing") {
+		r.T.Errorf("feed is warned:\n%s", out)
+	}
+}
+
+func (r shared) builds() {
+	r.Must("teams", "set", "red", "--memory", "none")
+	dir := r.source("slow", "services:\n  web:\n    build: .\n")
+	r.Must("apps", "create", "slow", "--team", "red")
+	r.must(os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM busybox\nRUN sleep 900\n"), 0o644))
+	for range 9 {
+		cmd := r.CLI(r.T.Context(), "build", dir, "-a", "slow", "--no-cache")
+		r.must(cmd.Start())
+		defer func() { cmd.Process.Kill(); cmd.Wait() }()
+	}
+	r.Await("nine builds", 2*time.Minute, func() (string, bool) {
+		all, err := r.Builds(r.T.Context(), "slow")
+		return fmt.Sprint(len(all), err), len(all) == 9
+	})
+	r.says("why -a slow", "keeping a slot for others")
+	r.deploys("blue", "feed", "services:\n  web:"+serves)
+	r.must(r.DeleteApp(r.T.Context(), "slow"))
+}
+
+// disk fills a volume on the node that has 2 GiB, slowly and without end.
+func (r shared) disk() {
+	small := r.Nodes()[0].Name()
+	r.deploys("red", "hog", `services:
+  web:
+    image: busybox
+    command: sh -c 'while sleep 1; do test -e /data/go && head -c 8000000 /dev/zero >>/data/more; done'
+    scale: {cpu: 20, memory: 64}
+    volumes: [/data]
+    constraints: [node.name = `+small+`]
+    termination: {grace: 1}
+`)
+	all, err := r.Processes(r.T.Context(), client.ProcessFilter{App: "hog"})
+	r.must(err)
+	r.run(all[0], "fallocate -l $(df -k /data | awk 'END {printf \"%d\", $(NF-2)*0.86}')K /data/large; touch /data/go")
+	r.Await("the end of hog", 3*time.Minute, func() (string, bool) {
+		out, _ := r.Slipway("why", "web", "-a", "hog")
+		return out, strings.Count(out, "an app of team red may keep") > 1 // it was stopped, and does not start again
+	})
+	for _, p := range r.copies("blog") {
+		if got := r.run(p, fmt.Sprintf("head -c %d /dev/zero >/tmp/file && echo written; rm /tmp/file", 20*api.MiB)); got != "written\n" {
+			r.T.Errorf("blog on %s: %s", p.Node, got)
+		}
+	}
+}
