@@ -66,7 +66,11 @@ func blog(more string) string {
 // as runs the CLI with the token of a team.
 func (r shared) as(team string, args ...string) (string, error) {
 	cmd := r.CLI(r.T.Context(), args...)
-	cmd.Env = append(cmd.Env, "SLIPWAY_TOKEN="+r.secrets[team])
+	access, err := r.Access(0)
+	r.must(err)
+	ca := filepath.Join(r.T.TempDir(), "ca.pem")
+	r.must(os.WriteFile(ca, []byte(access.CA), 0o600))
+	cmd.Env = append(cmd.Env, "SLIPWAY_ADDR="+access.Addr, "SLIPWAY_CA="+ca, "SLIPWAY_TOKEN="+r.secrets[team])
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -144,7 +144,8 @@ func (c *change) autoscale(cmd Autoscale) *api.Error {
 		reason += "; " + s.Auto.Quota
 	}
 	c.saveService(s)
-	if s.Auto.Quota == "" || before == nil || before.Quota == "" || before.Count != s.Auto.Count { // it asks again and again
+	// While the quota holds it back, autoscaling asks again and again.
+	if s.Auto.Quota == "" || before == nil || before.Quota == "" || before.Count != s.Auto.Count {
 		c.event("service.autoscaled", s.Key.App, s.Key.String(), fmt.Sprintf("to %d: %s", s.Auto.Count, reason))
 	}
 	return nil

@@ -106,7 +106,8 @@ func (d *deploy) run() (outcome, error) {
 	if err != nil && d.create && !unsure(err) { // the form goes on as that of the new app
 		f := d.form
 		f.Title, f.Label, f.Says = "Deploy a source to "+string(d.name), "Build and deploy", ""
-		f.To, f.Basis, f.Fields = appPath(d.name, "deploy"), string(d.release.ID), f.Fields[len(f.Fields)-len(sourceFields()):]
+		f.To, f.Basis = appPath(d.name, "deploy"), string(d.release.ID)
+		f.Fields = f.Fields[len(f.Fields)-len(sourceFields()):]
 		err = fmt.Errorf("the app %s was created, but not deployed: %w", d.name, err)
 	}
 	if o.Warnings = slices.Concat(notes, o.Warnings); len(o.Warnings) > 0 {

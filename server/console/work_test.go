@@ -273,6 +273,12 @@ func (f *fakeRack) TestDrain(context.Context, *pb.DrainRequest) (*pb.Documents, 
 	return pb.Docs([]api.DrainStatus{{Name: "node-1"}, {Name: "node-2", DrainCounts: api.DrainCounts{Problem: "refused"}}}), nil
 }
 
+func (f *fakeRack) ListTeams(context.Context, *pb.ListTeamsRequest) (*pb.Documents, error) {
+	used := api.Reserved{Amount: api.Amount{CPU: 1500, Memory: 3 * api.GiB}, Apps: 1}
+	return pb.Docs([]api.TeamInfo{{Team: api.Team{Name: "retail", Quota: api.Quota{Memory: new(8 * api.GiB), GPUs: new(0)}},
+		Reserved: used, Apps: []api.TeamApp{{Name: "shop", Reserved: used}}, Over: sick(f, []string{hostile})}}), nil
+}
+
 func (f *fakeRack) ListTokens(context.Context, *pb.ListTokensRequest) (*pb.Documents, error) {
 	return pb.Docs([]api.Token{{ID: "t1", Name: "ann", Role: api.RoleAdmin, Created: f.ago(300 * day)},
 		{ID: "t2", Name: "ci", Role: api.RoleDeployer, Apps: []api.AppName{"shop", "old"}, Deleted: []api.AppName{"old"},
