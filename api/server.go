@@ -82,6 +82,9 @@ type Token struct {
 	Expires time.Time `json:"expires,omitzero"`
 	// Deleted are those of Apps that were deleted. The token does not reach other apps that have their names now.
 	Deleted []AppName `json:"deleted,omitempty"`
+	// Person or Job has logged in to get the token. Both are nil for a static token, which an admin has created.
+	Person *Person `json:"person,omitempty"`
+	Job    *Job    `json:"job,omitempty"`
 	// Teams are those whose apps it reaches in addition to Apps, and in which it can create apps.
 	Teams []TeamName `json:"teams,omitempty"`
 }

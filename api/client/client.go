@@ -29,6 +29,8 @@ type Context struct {
 	CA string `json:"ca,omitempty"`
 	// Token is the secret of an access token.
 	Token string `json:"token"`
+	// Person is the name under which a person has logged in to get Token; "" for a static token.
+	Person string `json:"person,omitempty"`
 	// Dial opens connections to servers; nil dials TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error) `json:"-"`
 }

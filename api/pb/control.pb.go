@@ -5601,6 +5601,626 @@ func (x *RotateJoinTokenRequest) GetRequestId() string {
 	return ""
 }
 
+type GetLoginsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetLoginsRequest) Reset() {
+	*x = GetLoginsRequest{}
+	mi := &file_control_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetLoginsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetLoginsRequest) ProtoMessage() {}
+
+func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
+func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{96}
+}
+
+type PutLoginProviderRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Provider      []byte                 `protobuf:"bytes,1,opt,name=provider,proto3" json:"provider,omitempty"` // api.LoginProvider
+	ClientSecret  string                 `protobuf:"bytes,2,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"`
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutLoginProviderRequest) Reset() {
+	*x = PutLoginProviderRequest{}
+	mi := &file_control_proto_msgTypes[97]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutLoginProviderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutLoginProviderRequest) ProtoMessage() {}
+
+func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[97]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
+func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{97}
+}
+
+func (x *PutLoginProviderRequest) GetProvider() []byte {
+	if x != nil {
+		return x.Provider
+	}
+	return nil
+}
+
+func (x *PutLoginProviderRequest) GetClientSecret() string {
+	if x != nil {
+		return x.ClientSecret
+	}
+	return ""
+}
+
+func (x *PutLoginProviderRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type RemoveLoginProviderRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RequestId     string                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveLoginProviderRequest) Reset() {
+	*x = RemoveLoginProviderRequest{}
+	mi := &file_control_proto_msgTypes[98]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveLoginProviderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveLoginProviderRequest) ProtoMessage() {}
+
+func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[98]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
+func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{98}
+}
+
+func (x *RemoveLoginProviderRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type PutLoginRuleRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rule          []byte                 `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"` // api.LoginRule
+	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutLoginRuleRequest) Reset() {
+	*x = PutLoginRuleRequest{}
+	mi := &file_control_proto_msgTypes[99]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutLoginRuleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutLoginRuleRequest) ProtoMessage() {}
+
+func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[99]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
+func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{99}
+}
+
+func (x *PutLoginRuleRequest) GetRule() []byte {
+	if x != nil {
+		return x.Rule
+	}
+	return nil
+}
+
+func (x *PutLoginRuleRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type LoginNameRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of a rule or a person
+	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoginNameRequest) Reset() {
+	*x = LoginNameRequest{}
+	mi := &file_control_proto_msgTypes[100]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoginNameRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoginNameRequest) ProtoMessage() {}
+
+func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[100]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
+func (*LoginNameRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{100}
+}
+
+func (x *LoginNameRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LoginNameRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type GetLoginProviderRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetLoginProviderRequest) Reset() {
+	*x = GetLoginProviderRequest{}
+	mi := &file_control_proto_msgTypes[101]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetLoginProviderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetLoginProviderRequest) ProtoMessage() {}
+
+func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[101]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
+func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{101}
+}
+
+type BeginLoginRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Seed          string                 `protobuf:"bytes,1,opt,name=seed,proto3" json:"seed,omitempty"`     // random; only this browser has it
+	Device        string                 `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"` // the request of a device login, or "" to sign the browser in
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginLoginRequest) Reset() {
+	*x = BeginLoginRequest{}
+	mi := &file_control_proto_msgTypes[102]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginLoginRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginLoginRequest) ProtoMessage() {}
+
+func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[102]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
+func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{102}
+}
+
+func (x *BeginLoginRequest) GetSeed() string {
+	if x != nil {
+		return x.Seed
+	}
+	return ""
+}
+
+func (x *BeginLoginRequest) GetDevice() string {
+	if x != nil {
+		return x.Device
+	}
+	return ""
+}
+
+type BeginLoginReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginLoginReply) Reset() {
+	*x = BeginLoginReply{}
+	mi := &file_control_proto_msgTypes[103]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginLoginReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginLoginReply) ProtoMessage() {}
+
+func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[103]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
+func (*BeginLoginReply) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{103}
+}
+
+func (x *BeginLoginReply) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+type FinishLoginRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Begun         *BeginLoginRequest     `protobuf:"bytes,1,opt,name=begun,proto3" json:"begun,omitempty"`
+	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishLoginRequest) Reset() {
+	*x = FinishLoginRequest{}
+	mi := &file_control_proto_msgTypes[104]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishLoginRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishLoginRequest) ProtoMessage() {}
+
+func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[104]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
+func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{104}
+}
+
+func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
+	if x != nil {
+		return x.Begun
+	}
+	return nil
+}
+
+func (x *FinishLoginRequest) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *FinishLoginRequest) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+type LoginReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Token         []byte                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`   // api.Token, with the end of this login
+	Secret        string                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"` // "" for a device login
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoginReply) Reset() {
+	*x = LoginReply{}
+	mi := &file_control_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoginReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoginReply) ProtoMessage() {}
+
+func (x *LoginReply) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
+func (*LoginReply) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *LoginReply) GetToken() []byte {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
+func (x *LoginReply) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+type BeginDeviceLoginRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginDeviceLoginRequest) Reset() {
+	*x = BeginDeviceLoginRequest{}
+	mi := &file_control_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginDeviceLoginRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginDeviceLoginRequest) ProtoMessage() {}
+
+func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
+func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *BeginDeviceLoginRequest) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+type DeviceLoginRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       string                 `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceLoginRequest) Reset() {
+	*x = DeviceLoginRequest{}
+	mi := &file_control_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceLoginRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceLoginRequest) ProtoMessage() {}
+
+func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
+func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *DeviceLoginRequest) GetRequest() string {
+	if x != nil {
+		return x.Request
+	}
+	return ""
+}
+
+type LogInJobRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	IdToken       string                 `protobuf:"bytes,1,opt,name=id_token,json=idToken,proto3" json:"id_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogInJobRequest) Reset() {
+	*x = LogInJobRequest{}
+	mi := &file_control_proto_msgTypes[108]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogInJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogInJobRequest) ProtoMessage() {}
+
+func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[108]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
+func (*LogInJobRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{108}
+}
+
+func (x *LogInJobRequest) GetIdToken() string {
+	if x != nil {
+		return x.IdToken
+	}
+	return ""
+}
+
 type GetCallerRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -5609,7 +6229,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5621,7 +6241,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5634,7 +6254,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 type OpenConsoleRequest struct {
@@ -5645,7 +6265,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5657,7 +6277,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5670,7 +6290,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 type SignInRequest struct {
@@ -5681,7 +6301,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5693,7 +6313,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5706,7 +6326,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 type SignOutRequest struct {
@@ -5717,7 +6337,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5729,7 +6349,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5742,7 +6362,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 type PassReply struct {
@@ -5755,7 +6375,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5767,7 +6387,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5780,7 +6400,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -5805,7 +6425,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5817,7 +6437,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5830,7 +6450,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 type PutPoolRequest struct {
@@ -5843,7 +6463,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5855,7 +6475,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5868,7 +6488,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -5897,7 +6517,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5909,7 +6529,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5922,7 +6542,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -5974,7 +6594,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5986,7 +6606,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5999,7 +6619,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -6117,7 +6737,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6129,7 +6749,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6142,7 +6762,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -6361,7 +6981,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6373,7 +6993,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6386,7 +7006,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Open) GetKind() string {
@@ -6511,7 +7131,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6523,7 +7143,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6536,7 +7156,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -6562,7 +7182,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6574,7 +7194,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6587,7 +7207,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -6607,7 +7227,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6619,7 +7239,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6632,7 +7252,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Failure) GetCode() string {
@@ -7098,6 +7718,43 @@ const file_control_proto_rawDesc = "" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\"\x12\n" +
+	"\x10GetLoginsRequest\"y\n" +
+	"\x17PutLoginProviderRequest\x12\x1a\n" +
+	"\bprovider\x18\x01 \x01(\fR\bprovider\x12#\n" +
+	"\rclient_secret\x18\x02 \x01(\tR\fclientSecret\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\";\n" +
+	"\x1aRemoveLoginProviderRequest\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x01 \x01(\tR\trequestId\"H\n" +
+	"\x13PutLoginRuleRequest\x12\x12\n" +
+	"\x04rule\x18\x01 \x01(\fR\x04rule\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"E\n" +
+	"\x10LoginNameRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"\x19\n" +
+	"\x17GetLoginProviderRequest\"?\n" +
+	"\x11BeginLoginRequest\x12\x12\n" +
+	"\x04seed\x18\x01 \x01(\tR\x04seed\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\tR\x06device\"#\n" +
+	"\x0fBeginLoginReply\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\"s\n" +
+	"\x12FinishLoginRequest\x123\n" +
+	"\x05begun\x18\x01 \x01(\v2\x1d.slipway.v1.BeginLoginRequestR\x05begun\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\tR\x04code\":\n" +
+	"\n" +
+	"LoginReply\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\fR\x05token\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\tR\x06secret\"-\n" +
+	"\x17BeginDeviceLoginRequest\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\".\n" +
+	"\x12DeviceLoginRequest\x12\x18\n" +
+	"\arequest\x18\x01 \x01(\tR\arequest\",\n" +
+	"\x0fLogInJobRequest\x12\x19\n" +
+	"\bid_token\x18\x01 \x01(\tR\aidToken\"\x12\n" +
 	"\x10GetCallerRequest\"\x14\n" +
 	"\x12OpenConsoleRequest\"\x0f\n" +
 	"\rSignInRequest\"\x10\n" +
@@ -7178,7 +7835,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\xb6Q\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xa2Y\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -7353,6 +8010,21 @@ const file_control_proto_rawDesc = "" +
 	"\vCreateToken\x12\x1e.slipway.v1.CreateTokenRequest\x1a\x1c.slipway.v1.CreateTokenReply\x12:\n" +
 	"\vDeleteToken\x12\x18.slipway.v1.TokenRequest\x1a\x11.slipway.v1.Empty\x12S\n" +
 	"\x0fRotateJoinToken\x12\".slipway.v1.RotateJoinTokenRequest\x1a\x1c.slipway.v1.CreateTokenReply\x12?\n" +
+	"\tGetLogins\x12\x1c.slipway.v1.GetLoginsRequest\x1a\x14.slipway.v1.Document\x12M\n" +
+	"\x10PutLoginProvider\x12#.slipway.v1.PutLoginProviderRequest\x1a\x14.slipway.v1.Document\x12P\n" +
+	"\x13RemoveLoginProvider\x12&.slipway.v1.RemoveLoginProviderRequest\x1a\x11.slipway.v1.Empty\x12E\n" +
+	"\fPutLoginRule\x12\x1f.slipway.v1.PutLoginRuleRequest\x1a\x14.slipway.v1.Document\x12B\n" +
+	"\x0fRemoveLoginRule\x12\x1c.slipway.v1.LoginNameRequest\x1a\x11.slipway.v1.Empty\x12?\n" +
+	"\fRemovePerson\x12\x1c.slipway.v1.LoginNameRequest\x1a\x11.slipway.v1.Empty\x12>\n" +
+	"\vAdmitPerson\x12\x1c.slipway.v1.LoginNameRequest\x1a\x11.slipway.v1.Empty\x12M\n" +
+	"\x10GetLoginProvider\x12#.slipway.v1.GetLoginProviderRequest\x1a\x14.slipway.v1.Document\x12H\n" +
+	"\n" +
+	"BeginLogin\x12\x1d.slipway.v1.BeginLoginRequest\x1a\x1b.slipway.v1.BeginLoginReply\x12E\n" +
+	"\vFinishLogin\x12\x1e.slipway.v1.FinishLoginRequest\x1a\x16.slipway.v1.LoginReply\x12M\n" +
+	"\x10BeginDeviceLogin\x12#.slipway.v1.BeginDeviceLoginRequest\x1a\x14.slipway.v1.Document\x12F\n" +
+	"\x0eGetDeviceLogin\x12\x1e.slipway.v1.DeviceLoginRequest\x1a\x14.slipway.v1.Document\x12D\n" +
+	"\x0fDenyDeviceLogin\x12\x1e.slipway.v1.DeviceLoginRequest\x1a\x11.slipway.v1.Empty\x12?\n" +
+	"\bLogInJob\x12\x1b.slipway.v1.LogInJobRequest\x1a\x16.slipway.v1.LoginReply\x12?\n" +
 	"\tGetCaller\x12\x1c.slipway.v1.GetCallerRequest\x1a\x14.slipway.v1.Document\x12D\n" +
 	"\vOpenConsole\x12\x1e.slipway.v1.OpenConsoleRequest\x1a\x15.slipway.v1.PassReply\x12:\n" +
 	"\x06SignIn\x12\x19.slipway.v1.SignInRequest\x1a\x15.slipway.v1.PassReply\x128\n" +
@@ -7370,7 +8042,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 116)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 129)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -7468,359 +8140,401 @@ var file_control_proto_goTypes = []any{
 	(*CreateTokenReply)(nil),                  // 93: slipway.v1.CreateTokenReply
 	(*TokenRequest)(nil),                      // 94: slipway.v1.TokenRequest
 	(*RotateJoinTokenRequest)(nil),            // 95: slipway.v1.RotateJoinTokenRequest
-	(*GetCallerRequest)(nil),                  // 96: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 97: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 98: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 99: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 100: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 101: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 102: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 103: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 104: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 105: slipway.v1.Frame
-	(*Open)(nil),                              // 106: slipway.v1.Open
-	(*Resize)(nil),                            // 107: slipway.v1.Resize
-	(*Exit)(nil),                              // 108: slipway.v1.Exit
-	(*Failure)(nil),                           // 109: slipway.v1.Failure
-	nil,                                       // 110: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 111: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 112: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 113: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 114: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 115: slipway.v1.RunRequest.EnvEntry
+	(*GetLoginsRequest)(nil),                  // 96: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 97: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 98: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 99: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 100: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 101: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 102: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 103: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 104: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 105: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 106: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 107: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 108: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 109: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 110: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 111: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 112: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 113: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 114: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 115: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 116: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 117: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 118: slipway.v1.Frame
+	(*Open)(nil),                              // 119: slipway.v1.Open
+	(*Resize)(nil),                            // 120: slipway.v1.Resize
+	(*Exit)(nil),                              // 121: slipway.v1.Exit
+	(*Failure)(nil),                           // 122: slipway.v1.Failure
+	nil,                                       // 123: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 124: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 125: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 126: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 127: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 128: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	110, // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	111, // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	123, // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	124, // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
 	51,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
 	52,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	112, // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	113, // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	114, // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	115, // 7: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	106, // 8: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	107, // 9: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	108, // 10: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	109, // 11: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
-	3,   // 12: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
-	7,   // 13: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
-	5,   // 14: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
-	6,   // 15: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
-	7,   // 16: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
-	7,   // 17: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
-	7,   // 18: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	32,  // 19: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	7,   // 20: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
-	8,   // 21: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
-	9,   // 22: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
-	10,  // 23: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
-	33,  // 24: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	35,  // 25: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	7,   // 26: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	34,  // 27: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	36,  // 28: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	30,  // 29: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	7,   // 30: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 31: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 32: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	7,   // 33: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	19,  // 34: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 35: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 36: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 37: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 38: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	20,  // 39: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
-	19,  // 40: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	7,   // 41: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	17,  // 42: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	17,  // 43: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	17,  // 44: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	21,  // 45: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	22,  // 46: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	6,   // 47: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 48: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 49: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 50: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	13,  // 51: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	12,  // 52: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	12,  // 53: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	12,  // 54: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	7,   // 55: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	11,  // 56: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	37,  // 57: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	39,  // 58: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	41,  // 59: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 60: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	15,  // 61: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	15,  // 62: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	43,  // 63: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	44,  // 64: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 65: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	15,  // 66: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	45,  // 67: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	15,  // 68: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	47,  // 69: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	15,  // 70: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	15,  // 71: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	15,  // 72: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 73: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	15,  // 74: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	15,  // 75: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 76: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	48,  // 77: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	30,  // 78: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 79: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	15,  // 80: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	14,  // 81: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 82: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	15,  // 83: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	15,  // 84: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	15,  // 85: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	15,  // 86: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	18,  // 87: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	18,  // 88: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	18,  // 89: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	15,  // 90: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	15,  // 91: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	16,  // 92: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	16,  // 93: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	23,  // 94: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	24,  // 95: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	25,  // 96: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	26,  // 97: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	23,  // 98: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	27,  // 99: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	28,  // 100: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	29,  // 101: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	7,   // 102: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	31,  // 103: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	15,  // 104: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	103, // 105: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	15,  // 106: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	15,  // 107: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	104, // 108: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	105, // 109: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	15,  // 110: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	30,  // 111: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	49,  // 112: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	50,  // 113: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	54,  // 114: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	53,  // 115: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 116: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	55,  // 117: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	55,  // 118: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	56,  // 119: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	55,  // 120: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	101, // 121: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	102, // 122: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	57,  // 123: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	61,  // 124: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	59,  // 125: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	60,  // 126: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 127: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	58,  // 128: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	62,  // 129: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	63,  // 130: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	64,  // 131: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	66,  // 132: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	67,  // 133: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	88,  // 134: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	89,  // 135: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	90,  // 136: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	68,  // 137: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	69,  // 138: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	70,  // 139: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	70,  // 140: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	71,  // 141: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	72,  // 142: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	73,  // 143: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	74,  // 144: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	75,  // 145: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	76,  // 146: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	77,  // 147: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	78,  // 148: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	79,  // 149: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	80,  // 150: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	81,  // 151: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	82,  // 152: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	83,  // 153: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	83,  // 154: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 155: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	84,  // 156: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	85,  // 157: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	85,  // 158: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	86,  // 159: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	87,  // 160: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	91,  // 161: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	92,  // 162: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	94,  // 163: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	95,  // 164: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	96,  // 165: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	97,  // 166: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	98,  // 167: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	99,  // 168: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 169: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 170: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 171: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 172: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 173: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 174: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 175: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 176: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 177: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 178: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 179: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 180: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 181: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 182: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 183: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 184: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 185: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 186: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 187: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 188: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 189: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 190: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 191: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 192: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 193: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 194: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 195: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 196: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 197: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 198: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 199: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 200: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 201: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 202: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 203: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	2,   // 204: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 205: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 206: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 207: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 208: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 209: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 210: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 211: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 212: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 213: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	38,  // 214: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	40,  // 215: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 216: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 217: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 218: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	42,  // 219: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 220: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	105, // 221: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 222: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 223: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 224: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	46,  // 225: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 226: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 227: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 228: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 229: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 230: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 231: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 232: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 233: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 234: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 235: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 236: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 237: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 238: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 239: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 240: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 241: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 242: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	42,  // 243: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 244: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 245: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 246: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 247: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 248: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 249: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 250: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 251: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 252: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 253: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 254: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 255: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 256: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 257: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 258: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 259: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 260: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 261: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 262: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 263: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 264: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 265: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	105, // 266: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 267: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 268: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 269: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 270: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 271: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 272: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 273: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 274: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 275: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 276: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 277: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 278: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 279: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 280: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 281: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 282: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 283: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 284: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 285: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 286: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 287: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	65,  // 288: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 289: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 290: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 291: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 292: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 293: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 294: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 295: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 296: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 297: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 298: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 299: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 300: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 301: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 302: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 303: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 304: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 305: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 306: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 307: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 308: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 309: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 310: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 311: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 312: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 313: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 314: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 315: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 316: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 317: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 318: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	93,  // 319: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 320: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	93,  // 321: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 322: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	100, // 323: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	100, // 324: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 325: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	169, // [169:326] is the sub-list for method output_type
-	12,  // [12:169] is the sub-list for method input_type
-	12,  // [12:12] is the sub-list for extension type_name
-	12,  // [12:12] is the sub-list for extension extendee
-	0,   // [0:12] is the sub-list for field type_name
+	125, // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	126, // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	127, // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	102, // 7: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	128, // 8: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	119, // 9: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	120, // 10: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	121, // 11: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	122, // 12: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	3,   // 13: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
+	7,   // 14: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
+	5,   // 15: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
+	6,   // 16: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
+	7,   // 17: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
+	7,   // 18: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
+	7,   // 19: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
+	32,  // 20: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	7,   // 21: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
+	8,   // 22: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
+	9,   // 23: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
+	10,  // 24: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
+	33,  // 25: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	35,  // 26: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	7,   // 27: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
+	34,  // 28: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	36,  // 29: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	30,  // 30: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	7,   // 31: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 32: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 33: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	7,   // 34: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	19,  // 35: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 36: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 37: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 38: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	19,  // 39: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	20,  // 40: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
+	19,  // 41: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	7,   // 42: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	17,  // 43: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	17,  // 44: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	17,  // 45: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
+	21,  // 46: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	22,  // 47: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	6,   // 48: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 49: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 50: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 51: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	13,  // 52: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	12,  // 53: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	12,  // 54: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	12,  // 55: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	7,   // 56: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	11,  // 57: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	37,  // 58: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	39,  // 59: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	41,  // 60: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 61: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	15,  // 62: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	15,  // 63: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	43,  // 64: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	44,  // 65: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 66: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	15,  // 67: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	45,  // 68: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	15,  // 69: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	47,  // 70: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	15,  // 71: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	15,  // 72: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	15,  // 73: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 74: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	15,  // 75: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	15,  // 76: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 77: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	48,  // 78: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	30,  // 79: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 80: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	15,  // 81: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	14,  // 82: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 83: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	15,  // 84: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	15,  // 85: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	15,  // 86: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	15,  // 87: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	18,  // 88: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	18,  // 89: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	18,  // 90: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	15,  // 91: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	15,  // 92: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	16,  // 93: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	16,  // 94: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	23,  // 95: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	24,  // 96: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	25,  // 97: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	26,  // 98: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	23,  // 99: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	27,  // 100: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	28,  // 101: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	29,  // 102: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	7,   // 103: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	31,  // 104: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	15,  // 105: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	116, // 106: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	15,  // 107: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	15,  // 108: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	117, // 109: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	118, // 110: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	15,  // 111: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	30,  // 112: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	49,  // 113: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	50,  // 114: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	54,  // 115: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	53,  // 116: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 117: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	55,  // 118: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	55,  // 119: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	56,  // 120: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	55,  // 121: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	114, // 122: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	115, // 123: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	57,  // 124: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	61,  // 125: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	59,  // 126: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	60,  // 127: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 128: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	58,  // 129: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	62,  // 130: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	63,  // 131: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	64,  // 132: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	66,  // 133: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	67,  // 134: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	88,  // 135: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	89,  // 136: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	90,  // 137: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	68,  // 138: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	69,  // 139: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	70,  // 140: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	70,  // 141: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	71,  // 142: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	72,  // 143: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	73,  // 144: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	74,  // 145: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	75,  // 146: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	76,  // 147: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	77,  // 148: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	78,  // 149: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	79,  // 150: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	80,  // 151: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	81,  // 152: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	82,  // 153: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	83,  // 154: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	83,  // 155: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	7,   // 156: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	84,  // 157: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	85,  // 158: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	85,  // 159: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	86,  // 160: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	87,  // 161: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	91,  // 162: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	92,  // 163: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	94,  // 164: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	95,  // 165: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	96,  // 166: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	97,  // 167: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	98,  // 168: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	99,  // 169: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	100, // 170: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	100, // 171: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	100, // 172: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	101, // 173: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	102, // 174: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	104, // 175: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	106, // 176: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	107, // 177: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	107, // 178: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	108, // 179: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	109, // 180: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	110, // 181: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	111, // 182: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	112, // 183: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 184: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 185: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 186: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 187: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 188: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 189: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 190: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 191: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 192: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 193: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 194: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 195: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 196: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 197: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 198: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 199: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 200: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 201: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 202: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 203: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 204: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 205: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 206: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 207: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 208: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 209: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 210: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 211: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 212: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 213: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 214: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 215: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 216: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 217: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 218: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	2,   // 219: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 220: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 221: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 222: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 223: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 224: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 225: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 226: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 227: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 228: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	38,  // 229: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	40,  // 230: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 231: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 232: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 233: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	42,  // 234: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 235: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	118, // 236: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 237: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 238: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 239: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	46,  // 240: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 241: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 242: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 243: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 244: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 245: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 246: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 247: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 248: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 249: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 250: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 251: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 252: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 253: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 254: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 255: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 256: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 257: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	42,  // 258: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 259: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 260: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 261: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 262: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 263: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 264: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 265: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 266: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 267: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 268: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 269: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 270: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 272: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 273: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 274: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 275: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 276: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 277: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 278: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 279: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 280: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	118, // 281: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 282: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 283: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 284: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 285: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 286: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 287: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 288: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 289: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 290: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 291: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 292: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 293: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 294: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 295: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 296: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 297: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 298: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 299: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 300: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 301: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 302: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	65,  // 303: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 304: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 305: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 306: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 307: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 308: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 309: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 310: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 311: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 312: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 313: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 314: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 315: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 316: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 317: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 318: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 319: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 320: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 321: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 322: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 323: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 324: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 325: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 326: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 327: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 328: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 329: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 330: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 331: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 332: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 333: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	93,  // 334: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 335: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	93,  // 336: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 337: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 338: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 339: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 340: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 341: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 342: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 343: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 344: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	103, // 345: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	105, // 346: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 347: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 348: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 349: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	105, // 350: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 351: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	113, // 352: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	113, // 353: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 354: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	184, // [184:355] is the sub-list for method output_type
+	13,  // [13:184] is the sub-list for method input_type
+	13,  // [13:13] is the sub-list for extension type_name
+	13,  // [13:13] is the sub-list for extension extendee
+	0,   // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_control_proto_init() }
@@ -7837,7 +8551,7 @@ func file_control_proto_init() {
 		(*WhatIfRequest_Deploy)(nil),
 	}
 	file_control_proto_msgTypes[56].OneofWrappers = []any{}
-	file_control_proto_msgTypes[105].OneofWrappers = []any{
+	file_control_proto_msgTypes[118].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -7857,7 +8571,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   116,
+			NumMessages:   129,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

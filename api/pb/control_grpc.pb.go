@@ -178,6 +178,20 @@ const (
 	Control_CreateToken_FullMethodName                = "/slipway.v1.Control/CreateToken"
 	Control_DeleteToken_FullMethodName                = "/slipway.v1.Control/DeleteToken"
 	Control_RotateJoinToken_FullMethodName            = "/slipway.v1.Control/RotateJoinToken"
+	Control_GetLogins_FullMethodName                  = "/slipway.v1.Control/GetLogins"
+	Control_PutLoginProvider_FullMethodName           = "/slipway.v1.Control/PutLoginProvider"
+	Control_RemoveLoginProvider_FullMethodName        = "/slipway.v1.Control/RemoveLoginProvider"
+	Control_PutLoginRule_FullMethodName               = "/slipway.v1.Control/PutLoginRule"
+	Control_RemoveLoginRule_FullMethodName            = "/slipway.v1.Control/RemoveLoginRule"
+	Control_RemovePerson_FullMethodName               = "/slipway.v1.Control/RemovePerson"
+	Control_AdmitPerson_FullMethodName                = "/slipway.v1.Control/AdmitPerson"
+	Control_GetLoginProvider_FullMethodName           = "/slipway.v1.Control/GetLoginProvider"
+	Control_BeginLogin_FullMethodName                 = "/slipway.v1.Control/BeginLogin"
+	Control_FinishLogin_FullMethodName                = "/slipway.v1.Control/FinishLogin"
+	Control_BeginDeviceLogin_FullMethodName           = "/slipway.v1.Control/BeginDeviceLogin"
+	Control_GetDeviceLogin_FullMethodName             = "/slipway.v1.Control/GetDeviceLogin"
+	Control_DenyDeviceLogin_FullMethodName            = "/slipway.v1.Control/DenyDeviceLogin"
+	Control_LogInJob_FullMethodName                   = "/slipway.v1.Control/LogInJob"
 	Control_GetCaller_FullMethodName                  = "/slipway.v1.Control/GetCaller"
 	Control_OpenConsole_FullMethodName                = "/slipway.v1.Control/OpenConsole"
 	Control_SignIn_FullMethodName                     = "/slipway.v1.Control/SignIn"
@@ -391,6 +405,25 @@ type ControlClient interface {
 	DeleteToken(ctx context.Context, in *TokenRequest, opts ...grpc.CallOption) (*Empty, error)
 	// RotateJoinToken replaces the token that machines of a role join with.
 	RotateJoinToken(ctx context.Context, in *RotateJoinTokenRequest, opts ...grpc.CallOption) (*CreateTokenReply, error)
+	// Logins of people through an OpenID Connect provider, and of CI jobs.
+	GetLogins(ctx context.Context, in *GetLoginsRequest, opts ...grpc.CallOption) (*Document, error)
+	PutLoginProvider(ctx context.Context, in *PutLoginProviderRequest, opts ...grpc.CallOption) (*Document, error)
+	RemoveLoginProvider(ctx context.Context, in *RemoveLoginProviderRequest, opts ...grpc.CallOption) (*Empty, error)
+	PutLoginRule(ctx context.Context, in *PutLoginRuleRequest, opts ...grpc.CallOption) (*Document, error)
+	RemoveLoginRule(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error)
+	// RemovePerson ends the logins of a person, and refuses new ones until AdmitPerson.
+	RemovePerson(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error)
+	AdmitPerson(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error)
+	// The others need no token. They store something only for a person or a job that a rule matches.
+	GetLoginProvider(ctx context.Context, in *GetLoginProviderRequest, opts ...grpc.CallOption) (*Document, error)
+	// BeginLogin returns the page of the provider, and FinishLogin takes what the browser brings back from there.
+	BeginLogin(ctx context.Context, in *BeginLoginRequest, opts ...grpc.CallOption) (*BeginLoginReply, error)
+	FinishLogin(ctx context.Context, in *FinishLoginRequest, opts ...grpc.CallOption) (*LoginReply, error)
+	BeginDeviceLogin(ctx context.Context, in *BeginDeviceLoginRequest, opts ...grpc.CallOption) (*Document, error)
+	GetDeviceLogin(ctx context.Context, in *DeviceLoginRequest, opts ...grpc.CallOption) (*Document, error)
+	DenyDeviceLogin(ctx context.Context, in *DeviceLoginRequest, opts ...grpc.CallOption) (*Empty, error)
+	// LogInJob exchanges the ID token of a CI job. The job gets the same secret each time, for longer.
+	LogInJob(ctx context.Context, in *LogInJobRequest, opts ...grpc.CallOption) (*LoginReply, error)
 	// The console. A pass has the rights of the token that it was made for, for some hours.
 	GetCaller(ctx context.Context, in *GetCallerRequest, opts ...grpc.CallOption) (*Document, error)
 	// OpenConsole makes a link: a secret for SignIn that works once, for some minutes.
@@ -2004,6 +2037,146 @@ func (c *controlClient) RotateJoinToken(ctx context.Context, in *RotateJoinToken
 	return out, nil
 }
 
+func (c *controlClient) GetLogins(ctx context.Context, in *GetLoginsRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetLogins_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PutLoginProvider(ctx context.Context, in *PutLoginProviderRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PutLoginProvider_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RemoveLoginProvider(ctx context.Context, in *RemoveLoginProviderRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_RemoveLoginProvider_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PutLoginRule(ctx context.Context, in *PutLoginRuleRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PutLoginRule_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RemoveLoginRule(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_RemoveLoginRule_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RemovePerson(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_RemovePerson_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) AdmitPerson(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_AdmitPerson_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GetLoginProvider(ctx context.Context, in *GetLoginProviderRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetLoginProvider_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) BeginLogin(ctx context.Context, in *BeginLoginRequest, opts ...grpc.CallOption) (*BeginLoginReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BeginLoginReply)
+	err := c.cc.Invoke(ctx, Control_BeginLogin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) FinishLogin(ctx context.Context, in *FinishLoginRequest, opts ...grpc.CallOption) (*LoginReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LoginReply)
+	err := c.cc.Invoke(ctx, Control_FinishLogin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) BeginDeviceLogin(ctx context.Context, in *BeginDeviceLoginRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_BeginDeviceLogin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GetDeviceLogin(ctx context.Context, in *DeviceLoginRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetDeviceLogin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) DenyDeviceLogin(ctx context.Context, in *DeviceLoginRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_DenyDeviceLogin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) LogInJob(ctx context.Context, in *LogInJobRequest, opts ...grpc.CallOption) (*LoginReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LoginReply)
+	err := c.cc.Invoke(ctx, Control_LogInJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) GetCaller(ctx context.Context, in *GetCallerRequest, opts ...grpc.CallOption) (*Document, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
@@ -2251,6 +2424,25 @@ type ControlServer interface {
 	DeleteToken(context.Context, *TokenRequest) (*Empty, error)
 	// RotateJoinToken replaces the token that machines of a role join with.
 	RotateJoinToken(context.Context, *RotateJoinTokenRequest) (*CreateTokenReply, error)
+	// Logins of people through an OpenID Connect provider, and of CI jobs.
+	GetLogins(context.Context, *GetLoginsRequest) (*Document, error)
+	PutLoginProvider(context.Context, *PutLoginProviderRequest) (*Document, error)
+	RemoveLoginProvider(context.Context, *RemoveLoginProviderRequest) (*Empty, error)
+	PutLoginRule(context.Context, *PutLoginRuleRequest) (*Document, error)
+	RemoveLoginRule(context.Context, *LoginNameRequest) (*Empty, error)
+	// RemovePerson ends the logins of a person, and refuses new ones until AdmitPerson.
+	RemovePerson(context.Context, *LoginNameRequest) (*Empty, error)
+	AdmitPerson(context.Context, *LoginNameRequest) (*Empty, error)
+	// The others need no token. They store something only for a person or a job that a rule matches.
+	GetLoginProvider(context.Context, *GetLoginProviderRequest) (*Document, error)
+	// BeginLogin returns the page of the provider, and FinishLogin takes what the browser brings back from there.
+	BeginLogin(context.Context, *BeginLoginRequest) (*BeginLoginReply, error)
+	FinishLogin(context.Context, *FinishLoginRequest) (*LoginReply, error)
+	BeginDeviceLogin(context.Context, *BeginDeviceLoginRequest) (*Document, error)
+	GetDeviceLogin(context.Context, *DeviceLoginRequest) (*Document, error)
+	DenyDeviceLogin(context.Context, *DeviceLoginRequest) (*Empty, error)
+	// LogInJob exchanges the ID token of a CI job. The job gets the same secret each time, for longer.
+	LogInJob(context.Context, *LogInJobRequest) (*LoginReply, error)
 	// The console. A pass has the rights of the token that it was made for, for some hours.
 	GetCaller(context.Context, *GetCallerRequest) (*Document, error)
 	// OpenConsole makes a link: a secret for SignIn that works once, for some minutes.
@@ -2726,6 +2918,48 @@ func (UnimplementedControlServer) DeleteToken(context.Context, *TokenRequest) (*
 }
 func (UnimplementedControlServer) RotateJoinToken(context.Context, *RotateJoinTokenRequest) (*CreateTokenReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method RotateJoinToken not implemented")
+}
+func (UnimplementedControlServer) GetLogins(context.Context, *GetLoginsRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetLogins not implemented")
+}
+func (UnimplementedControlServer) PutLoginProvider(context.Context, *PutLoginProviderRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutLoginProvider not implemented")
+}
+func (UnimplementedControlServer) RemoveLoginProvider(context.Context, *RemoveLoginProviderRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveLoginProvider not implemented")
+}
+func (UnimplementedControlServer) PutLoginRule(context.Context, *PutLoginRuleRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutLoginRule not implemented")
+}
+func (UnimplementedControlServer) RemoveLoginRule(context.Context, *LoginNameRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveLoginRule not implemented")
+}
+func (UnimplementedControlServer) RemovePerson(context.Context, *LoginNameRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemovePerson not implemented")
+}
+func (UnimplementedControlServer) AdmitPerson(context.Context, *LoginNameRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method AdmitPerson not implemented")
+}
+func (UnimplementedControlServer) GetLoginProvider(context.Context, *GetLoginProviderRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetLoginProvider not implemented")
+}
+func (UnimplementedControlServer) BeginLogin(context.Context, *BeginLoginRequest) (*BeginLoginReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method BeginLogin not implemented")
+}
+func (UnimplementedControlServer) FinishLogin(context.Context, *FinishLoginRequest) (*LoginReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method FinishLogin not implemented")
+}
+func (UnimplementedControlServer) BeginDeviceLogin(context.Context, *BeginDeviceLoginRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method BeginDeviceLogin not implemented")
+}
+func (UnimplementedControlServer) GetDeviceLogin(context.Context, *DeviceLoginRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetDeviceLogin not implemented")
+}
+func (UnimplementedControlServer) DenyDeviceLogin(context.Context, *DeviceLoginRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method DenyDeviceLogin not implemented")
+}
+func (UnimplementedControlServer) LogInJob(context.Context, *LogInJobRequest) (*LoginReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method LogInJob not implemented")
 }
 func (UnimplementedControlServer) GetCaller(context.Context, *GetCallerRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetCaller not implemented")
@@ -5428,6 +5662,258 @@ func _Control_RotateJoinToken_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_GetLogins_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetLoginsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetLogins(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetLogins_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetLogins(ctx, req.(*GetLoginsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PutLoginProvider_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutLoginProviderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PutLoginProvider(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PutLoginProvider_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PutLoginProvider(ctx, req.(*PutLoginProviderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RemoveLoginProvider_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RemoveLoginProviderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RemoveLoginProvider(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RemoveLoginProvider_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RemoveLoginProvider(ctx, req.(*RemoveLoginProviderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PutLoginRule_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutLoginRuleRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PutLoginRule(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PutLoginRule_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PutLoginRule(ctx, req.(*PutLoginRuleRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RemoveLoginRule_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LoginNameRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RemoveLoginRule(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RemoveLoginRule_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RemoveLoginRule(ctx, req.(*LoginNameRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RemovePerson_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LoginNameRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RemovePerson(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RemovePerson_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RemovePerson(ctx, req.(*LoginNameRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_AdmitPerson_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LoginNameRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).AdmitPerson(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_AdmitPerson_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).AdmitPerson(ctx, req.(*LoginNameRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetLoginProvider_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetLoginProviderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetLoginProvider(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetLoginProvider_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetLoginProvider(ctx, req.(*GetLoginProviderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_BeginLogin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BeginLoginRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).BeginLogin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_BeginLogin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).BeginLogin(ctx, req.(*BeginLoginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_FinishLogin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FinishLoginRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).FinishLogin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_FinishLogin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).FinishLogin(ctx, req.(*FinishLoginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_BeginDeviceLogin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BeginDeviceLoginRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).BeginDeviceLogin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_BeginDeviceLogin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).BeginDeviceLogin(ctx, req.(*BeginDeviceLoginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetDeviceLogin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeviceLoginRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetDeviceLogin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetDeviceLogin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetDeviceLogin(ctx, req.(*DeviceLoginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_DenyDeviceLogin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeviceLoginRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).DenyDeviceLogin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_DenyDeviceLogin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).DenyDeviceLogin(ctx, req.(*DeviceLoginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_LogInJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LogInJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).LogInJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_LogInJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).LogInJob(ctx, req.(*LogInJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_GetCaller_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetCallerRequest)
 	if err := dec(in); err != nil {
@@ -6078,6 +6564,62 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RotateJoinToken",
 			Handler:    _Control_RotateJoinToken_Handler,
+		},
+		{
+			MethodName: "GetLogins",
+			Handler:    _Control_GetLogins_Handler,
+		},
+		{
+			MethodName: "PutLoginProvider",
+			Handler:    _Control_PutLoginProvider_Handler,
+		},
+		{
+			MethodName: "RemoveLoginProvider",
+			Handler:    _Control_RemoveLoginProvider_Handler,
+		},
+		{
+			MethodName: "PutLoginRule",
+			Handler:    _Control_PutLoginRule_Handler,
+		},
+		{
+			MethodName: "RemoveLoginRule",
+			Handler:    _Control_RemoveLoginRule_Handler,
+		},
+		{
+			MethodName: "RemovePerson",
+			Handler:    _Control_RemovePerson_Handler,
+		},
+		{
+			MethodName: "AdmitPerson",
+			Handler:    _Control_AdmitPerson_Handler,
+		},
+		{
+			MethodName: "GetLoginProvider",
+			Handler:    _Control_GetLoginProvider_Handler,
+		},
+		{
+			MethodName: "BeginLogin",
+			Handler:    _Control_BeginLogin_Handler,
+		},
+		{
+			MethodName: "FinishLogin",
+			Handler:    _Control_FinishLogin_Handler,
+		},
+		{
+			MethodName: "BeginDeviceLogin",
+			Handler:    _Control_BeginDeviceLogin_Handler,
+		},
+		{
+			MethodName: "GetDeviceLogin",
+			Handler:    _Control_GetDeviceLogin_Handler,
+		},
+		{
+			MethodName: "DenyDeviceLogin",
+			Handler:    _Control_DenyDeviceLogin_Handler,
+		},
+		{
+			MethodName: "LogInJob",
+			Handler:    _Control_LogInJob_Handler,
 		},
 		{
 			MethodName: "GetCaller",

@@ -140,6 +140,7 @@ func (c *change) bindNewApp(a *api.App) {
 			})
 			t.Lives = append(t.Lives, lifeOf(a))
 			c.saveToken(t)
+			c.bindRules(&t, a)
 		}
 	}
 }

@@ -213,6 +213,8 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.deleteToken(cmd.ID)
 	case passCommand:
 		return c.changePasses(cmd)
+	case loginCommand:
+		return cmd.changeLogins(c)
 	case ConfigureRack:
 		return c.configureRack(cmd)
 	case PutServer:

@@ -73,6 +73,8 @@ func Later() map[uint32][]Command {
 			SetRecoveryKey{}, BeginLife{}, NoteBucket{}, BeginComeback{}, NoteComeback{},
 			ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{},
 			AddDomains{}, RemoveDomains{}, PublishConsole{},
+			PutLoginProvider{}, RemoveLoginProvider{}, PutLoginRule{}, RemoveLoginRule{},
+			LogInPerson{}, RenewPerson{}, RemovePerson{}, AdmitPerson{}, LogInJob{}, SweepLogins{},
 			PutFloating{}, MoveFloating{}, PutDNSName{}, NoteRecords{}, RemoveAddress{}, ReportEdge{},
 			PutChannel{}, RemoveChannel{}, TellChannel{}, NoteDelivery{}, SetSilence{}, SetFiring{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},

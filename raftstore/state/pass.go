@@ -16,6 +16,10 @@ type Pass struct {
 	Link    bool `json:",omitempty"`
 	Created time.Time
 	Expires time.Time
+	// Device is the computer whose CLI a person has logged in with the pass; "" for a browser.
+	Device string `json:",omitempty" since:"12"`
+	// Parent is the pass of the CLI that has let the browser in, if any. This one does not outlive it.
+	Parent string `json:",omitempty" since:"12"`
 }
 
 // passesMax limits the passes of one token. The oldest ones end.
@@ -59,6 +63,9 @@ func (o OpenPass) Apply(now time.Time, all []*Pass) (passChange, *api.Error) {
 		Message: "until " + p.Expires.UTC().Format(time.RFC3339)}
 	if p.Link {
 		c.Event = "token.link"
+	}
+	if p.Device != "" {
+		c.Message = "the CLI of " + p.Device + ", " + c.Message
 	}
 	var others []*Pass
 	for _, old := range all {

@@ -172,6 +172,7 @@ func (cmd RemoveTeam) changeTeam(c *change) *api.Error {
 			c.saveDeletedApp(d)
 		}
 	}
+	c.removeTeamFromRules(cmd.Team)
 	for _, t := range slices.Collect(c.Tokens()) {
 		c.leaveTeam(t, cmd.Team)
 	}
@@ -244,6 +245,7 @@ func (c *change) noteTeam(a *api.App) {
 	if a.Team == "" {
 		return
 	}
+	c.noteTeamInRules(a)
 	for _, stored := range slices.Collect(c.Tokens()) {
 		if i := slices.IndexFunc(stored.Lives, func(l appLife) bool { return l.Is(a) }); i >= 0 {
 			t := *stored

@@ -24,6 +24,12 @@ type Token struct {
 	Teams []api.TeamName `json:",omitempty" since:"12"`
 	// Lives are the apps that the names in Apps mean, also deleted ones. Apply sets them.
 	Lives []appLife `json:",omitempty" since:"12"`
+	// Person or Job has logged in to get the token, and Rules have given it its rights. A static token has none.
+	Person *api.Person `json:",omitempty" since:"12"`
+	Job    *api.Job    `json:",omitempty" since:"12"`
+	Rules  []string    `json:",omitempty" since:"12"`
+	// Narrowed counts how often the token has lost rights. Streams that were opened before must end.
+	Narrowed int `json:",omitempty" since:"12"`
 }
 
 // Limited reports whether the token is for some apps or teams only. Apps alone does not tell.

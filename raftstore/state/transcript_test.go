@@ -35,8 +35,9 @@ var commands = func() map[string]reflect.Type {
 		PutChannel{}, RemoveChannel{}, TellChannel{}, NoteDelivery{}, SetSilence{}, SetFiring{},
 		PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
 		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{},
+		OpenPass{}, EndPass{}, PutLoginProvider{}, RemoveLoginProvider{}, PutLoginRule{}, RemoveLoginRule{},
+		LogInPerson{}, RenewPerson{}, RemovePerson{}, AdmitPerson{}, LogInJob{}, SweepLogins{},
 		PutTeam{}, RemoveTeam{}, MoveApp{},
-		OpenPass{}, EndPass{},
 		SetAccount{}, RemoveAccount{}, MoveResource{}, NoteResource{}, PutValues{}, PutAuthorities{}, PutImportPassword{},
 	} {
 		out[c.Type()] = reflect.TypeOf(c)

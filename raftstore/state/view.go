@@ -41,6 +41,9 @@ type View struct {
 	deletedApps  table.Table[*DeletedApp]
 	tokens       table.Table[*Token]
 	passes       table.Table[*Pass]
+	login        table.Table[*LoginProvider] // one or none
+	loginRules   table.Table[*LoginRule]
+	people       table.Table[*Person] // by personKey
 	removed      table.Table[*Removal]
 	servers      table.Table[*api.Server]
 	authorities  table.Table[*Authority]

@@ -71,7 +71,7 @@ func (g *Guard) watch(ctx context.Context, cancel context.CancelCauseFunc, s *ch
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			who, err := g.caller(ctx, s.rule)
+			who, err := g.stillAllowed(ctx, s.rule)
 			if app := s.app.Load(); err == nil && app != nil {
 				err = who.checkStill(*app)
 			}
@@ -123,7 +123,7 @@ func (g *Guard) caller(ctx context.Context, r rule) (who Identity, err error) {
 	if !who.Can(r.right) {
 		return Identity{}, pb.Error(denied(who, r.right))
 	}
-	return who, nil
+	return who, pb.Error(checkLogin(who, r))
 }
 
 // machine returns the machine that the certificate of the connection names.

@@ -117,6 +117,9 @@ func newFixture(t *testing.T) *fixture {
 	}
 	apply(state.PutToken{Token: state.Token{ID: "revoked", Name: "revoked", Role: RoleAdmin, Hash: Hash(f.secrets["revoked"])}})
 	apply(state.DeleteToken{ID: "revoked"})
+	f.secrets["admin-by-login"] = NewSecret()
+	apply(state.PutToken{Token: state.Token{ID: "login", Name: "login", Role: RoleAdmin, Person: &api.Person{Subject: "1"},
+		Hash: Hash(f.secrets["admin-by-login"])}})
 
 	ca := newCA(t)
 	self := newMachine(t, ca, machine.Name{Cluster: "c1", Role: machine.RoleServer, ID: "s1"})

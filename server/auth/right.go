@@ -54,6 +54,8 @@ type rule struct {
 	deletedApp bool
 	// createsApp lets the token of a team name an app that does not exist. The method must check the team.
 	createsApp bool
+	// static refuses people and jobs that have logged in: the method gives access that would outlast their login.
+	static bool
 	// extraRight returns an additional right that a particular request needs. It may be nil.
 	extraRight func(request any) Right
 }
@@ -142,6 +144,7 @@ func rules() map[string]rule {
 		machines + "Report":           {right: RightMachine},
 		machines + "CreateAdminToken": {right: RightServer},
 	}
+	maps.Copy(table, loginRules())
 	maps.Copy(table, runRules())
 	maps.Copy(table, machineRules())
 	return table
@@ -184,7 +187,7 @@ func runRules() map[string]rule {
 		control + "GetBackupStore":    admin,
 		control + "PutBackupStore":    admin,
 		control + "RemoveBackupStore": admin,
-		control + "SetRecoveryKey":    admin,
+		control + "SetRecoveryKey":    {right: RightAdmin, static: true},
 		control + "CheckBucket":       admin,
 
 		control + "GetAWS":    admin,
@@ -232,7 +235,7 @@ func machineRules() map[string]rule {
 		control + "FinishUpgrade": admin,
 		control + "GetEncryption": read,
 		control + "SetEncryption": admin,
-		control + "Backup":        admin,
+		control + "Backup":        {right: RightAdmin, static: true},
 
 		control + "ListAuthorities": read,
 		control + "RotateAuthority": admin,
@@ -263,9 +266,9 @@ func machineRules() map[string]rule {
 		control + "TestDrain":   admin,
 
 		control + "ListTokens":      admin,
-		control + "CreateToken":     admin,
+		control + "CreateToken":     {right: RightAdmin, static: true},
 		control + "DeleteToken":     admin,
-		control + "RotateJoinToken": admin,
+		control + "RotateJoinToken": {right: RightAdmin, static: true},
 
 		control + "PublishConsole": admin,
 

@@ -66,6 +66,11 @@ type Identity struct {
 	Teams []api.TeamName
 	// Pass is the ID of the pass that a browser has for the token; "" for the token itself.
 	Pass string
+	// Person or Job has logged in to get the token. Both are nil for a static token.
+	Person *api.Person
+	Job    *api.Job
+
+	narrowed int // of the token
 
 	store Store // says which apps the names in Apps mean; nil if no Guard has made the identity
 }
@@ -152,7 +157,10 @@ func (g *Guard) Identify(secret string) (Identity, error) {
 func (g *Guard) browser(v *state.View, p *state.Pass) (Identity, error) {
 	t, ok := v.Token(p.Token)
 	if !ok {
-		return Identity{}, api.Errorf(api.CodeDenied, "the token of this browser was deleted")
+		return Identity{}, api.Errorf(api.CodeDenied, "the token of this login was deleted; run: slipway login")
+	}
+	if parent, ok := v.Pass(p.Parent); p.Parent != "" && (!ok || !g.now().Before(parent.Expires)) {
+		return Identity{}, api.Errorf(api.CodeDenied, "the login that has let this browser in has ended")
 	}
 	who, err := g.owner(t)
 	if who.Pass = p.ID; p.Link {
@@ -164,10 +172,11 @@ func (g *Guard) browser(v *state.View, p *state.Pass) (Identity, error) {
 // owner returns the owner of a token, unless it has expired.
 func (g *Guard) owner(t *state.Token) (Identity, error) {
 	if !t.Expires.IsZero() && !g.now().Before(t.Expires) {
-		return Identity{}, api.Errorf(api.CodeDenied, "token %q expired on %s; ask an admin for a new one",
-			t.Name, t.Expires.UTC().Format(time.DateOnly))
+		return Identity{}, expired(t)
 	}
-	return Identity{Token: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Teams: t.Teams, store: g.store}, nil
+	who := Identity{Token: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Teams: t.Teams, store: g.store}
+	who.Person, who.Job, who.narrowed = t.Person, t.Job, t.Narrowed
+	return who, nil
 }
 
 // IdentifyMachine returns the machine at the other end of a connection. The error has the code denied if there is no

@@ -85,6 +85,7 @@ func open(cfg Config, files fs.FS) *Console {
 	})
 	c.mux.HandleFunc("POST "+Path+"sign-in", c.signIn)
 	c.mux.HandleFunc("POST "+Path+"sign-out", c.signOut)
+	c.routeLogins()
 	c.safe = http.NewCrossOriginProtection().Handler(c.mux)
 	return c
 }

@@ -30,7 +30,20 @@ func (c *Console) askToSignIn(w http.ResponseWriter, r *http.Request, status int
 	if r.Method == http.MethodGet && !strings.HasSuffix(r.URL.Path, "/sign-in") {
 		to = r.URL.RequestURI()
 	}
-	c.send(w, r, "sign-in", map[string]any{"Title": "Sign in", "To": local(to), "Problem": problem}, status)
+	c.showSignIn(w, r, status, local(to), problem)
+}
+
+func (c *Console) showSignIn(w http.ResponseWriter, r *http.Request, status int, to, problem string) {
+	c.send(w, r, "sign-in",
+		map[string]any{"Title": "Sign in", "To": to, "Problem": problem, "Provider": c.loginButton(r, to)}, status)
+}
+
+// setPass gives the browser its pass.
+func setPass(w http.ResponseWriter, r *http.Request, pass client.Pass) {
+	http.SetCookie(w, &http.Cookie{
+		Name: cookieName(r), Value: pass.Secret, Path: "/", Expires: pass.Expires,
+		Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
+	})
 }
 
 // local returns an address if it is one of the console, and otherwise the first page.
@@ -61,10 +74,7 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		c.askToSignIn(w, r, http.StatusServiceUnavailable, err.Error())
 	default:
-		http.SetCookie(w, &http.Cookie{
-			Name: cookieName(r), Value: pass.Secret, Path: "/", Expires: pass.Expires,
-			Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		})
+		setPass(w, r, pass)
 		to := local(r.PostFormValue("to"))
 		if at, err := url.Parse(to); err == nil && r.PostForm.Has("here") {
 			c.answerWith(w, r, at, pass.Secret)

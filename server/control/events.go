@@ -111,6 +111,7 @@ func (s *Server) includesEvent(ctx context.Context, v *state.View, r *pb.EventsR
 	case e.App != "":
 		return s.spans(ctx, v, e.App).Contain(e.At)
 	}
-	forAdmins := strings.HasPrefix(e.Type, "token.") || strings.HasPrefix(e.Type, "channel.")
+	forAdmins := strings.HasPrefix(e.Type, "token.") || strings.HasPrefix(e.Type, "channel.") ||
+		strings.HasPrefix(e.Type, "login.")
 	return !forAdmins || s.cfg.Callers.IsAdmin(ctx)
 }

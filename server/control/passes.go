@@ -45,12 +45,22 @@ func (s *Server) SignIn(ctx context.Context, _ *pb.SignInRequest) (*pb.PassReply
 	return s.openPass(ctx, state.Pass{}, passLife)
 }
 
-// openPass creates a pass or a link. A pass cannot create others: it could otherwise live for ever.
+// openPass creates a pass or a link. A browser cannot create others: it could otherwise live for ever. What a CLI
+// that has logged in creates ends with its login.
 func (s *Server) openPass(ctx context.Context, p state.Pass, life time.Duration) (*pb.PassReply, error) {
 	token, with, link := s.cfg.Callers.Pass(ctx)
-	if with != "" && (!link || p.Link) {
+	v := s.cfg.Store.View()
+	if t, ok := v.Token(token); ok && t.Job != nil {
+		return nil, pb.Error(api.Errorf(api.CodeDenied, "a CI job cannot open the console; log in as a person"))
+	}
+	switch own, ok := v.Pass(with); {
+	case ok && own.Device != "":
+		p.Parent, with = with, ""
+	case with != "" && (!link || p.Link):
 		return nil, pb.Error(api.Errorf(api.CodeDenied,
 			"a browser cannot let others in; type on your computer: slipway console"))
+	case ok:
+		p.Parent = own.Parent
 	}
 	secret, hash := s.cfg.Callers.NewToken()
 	p.ID, p.Token, p.Created = hex.EncodeToString(hash), token, s.cfg.Now().UTC()
@@ -66,7 +76,7 @@ func (s *Server) SignOut(ctx context.Context, _ *pb.SignOutRequest) (*pb.Empty, 
 	_, pass, _ := s.cfg.Callers.Pass(ctx)
 	if pass == "" {
 		return nil, pb.Error(api.Errorf(api.CodeInvalid,
-			"only browsers sign out; to forget a rack, run: slipway context remove NAME"))
+			"a static token does not sign out; to forget a rack, run: slipway context remove NAME"))
 	}
 	_, err := s.propose(ctx, s.request(ctx, ""), "pass", state.EndPass{ID: pass})
 	return done(err)

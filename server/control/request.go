@@ -24,6 +24,7 @@ type request struct {
 func (s *Server) request(ctx context.Context, id string) request {
 	r := request{id: id, actor: s.cfg.Callers.Actor(ctx)}
 	r.reason, _ = pb.Reason(ctx) // an invalid one was refused earlier
+	r.reason = s.withJob(ctx, r.reason)
 	if id == "" {
 		r.ids = api.NewIDs(s.cfg.Rand())
 		return r

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/server/logins"
 )
 
 // sourceMaxDefault limits the size of an uploaded source.
@@ -25,6 +26,8 @@ type Server struct {
 	movers presences
 	// troubleWatch has what the leader remembers to find troubles.
 	troubleWatch troubleWatch
+	issuers      *logins.Issuers
+	refusals     logins.Refusals
 }
 
 // New returns a Server.
@@ -37,7 +40,7 @@ func New(cfg Config) *Server {
 	}
 	secrets := NewSecrets(cfg.Keyring)
 	secrets.format = func() uint32 { return cfg.Store.View().Format() }
-	return &Server{cfg: cfg, secrets: secrets, promQL: newPromQL()}
+	return &Server{cfg: cfg, secrets: secrets, promQL: newPromQL(), issuers: logins.NewIssuers(cfg.Now)}
 }
 
 // EndSessions ends the sessions of developers, and moves of databases, whose clients do not come back, until ctx ends.

@@ -208,7 +208,7 @@ func findToken(v *state.View, ref string) (*state.Token, error) {
 
 func tokenInfo(t *state.Token) api.Token {
 	return api.Token{ID: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Teams: t.Teams, Created: t.Created,
-		Expires: t.Expires}
+		Expires: t.Expires, Person: t.Person, Job: t.Job}
 }
 
 // limitedToken returns the token of the caller if it is for some apps only. Callers.Visible says whether it reaches

@@ -27,7 +27,7 @@ func (s CLI) All() []*cobra.Command {
 		s.rackCommand(), s.recommendCommand(), s.registriesCommand(), s.releasesCommand(), s.resourcesCommand(),
 		s.restartCommand(), s.risksCommand(), s.runCommand(), s.scaleCommand(), s.servicesCommand(), s.statusCommand(),
 		s.switchCommand(), s.alertsCommand(), s.logoutCommand(), s.openCommand(), s.whoamiCommand(),
-		s.teamsCommand(),
+		s.teamsCommand(), s.loginsCommand(),
 		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
 		s.addressesCommand(), s.volumesCommand(), s.whatIfCommand(), s.whyCommand(), s.whyNotCommand(),
 	}

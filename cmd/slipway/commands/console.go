@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/api"
+	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -47,26 +48,29 @@ func (s CLI) console(ctx context.Context, direct bool) error {
 	if err != nil {
 		return err
 	}
-	info, err := rack.Rack(ctx)
+	address, err := s.consoleAddress(ctx, rack, direct)
 	if err != nil {
 		return err
-	}
-	if direct || info.Console == "" {
-		host, err := s.apiHost(ctx, rack)
-		if err != nil {
-			return err
-		}
-		info.Console = "https://" + host
 	}
 	link, err := rack.OpenConsole(ctx)
 	if err != nil {
 		return err
 	}
-	at := info.Console + "/console/sign-in#" + link.Secret
+	at := address + "/console/sign-in#" + link.Secret
 	return s.Print(map[string]any{"url": at, "expires": link.Expires.UTC()}, func() error {
 		fmt.Fprintln(s.Err, "Open this link in your browser. It works once, within five minutes.")
 		return s.Println(at)
 	})
+}
+
+// consoleAddress returns where browsers reach the console: at the routers if they serve it, or else at a server.
+func (s CLI) consoleAddress(ctx context.Context, rack *client.Client, direct bool) (string, error) {
+	info, err := rack.Rack(ctx)
+	if err != nil || !direct && info.Console != "" {
+		return info.Console, err
+	}
+	host, err := s.apiHost(ctx, rack)
+	return "https://" + host, err
 }
 
 func (s CLI) publishConsole(ctx context.Context, what, name string) error {

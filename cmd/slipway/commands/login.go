@@ -15,13 +15,16 @@ import (
 
 func (s CLI) loginCommand() *cobra.Command {
 	var name, ca, token string
+	var browser bool
 	c := s.NewCommand(shell.Command{
 		Use: "login ADDRESS", Short: "Log in to a rack",
-		Long: "Log in to the rack at HOST:PORT and remember it. The token is read from standard input, so that it\n" +
-			"stays out of the history of your shell; on a terminal, you are asked for it. An admin creates it with\n" +
+		Long: "Log in to the rack at HOST:PORT and remember it. On a terminal, you approve the login in a browser if\n" +
+			"the rack has a login provider, and are asked for a token if not. Otherwise the token is read from\n" +
+			"standard input, so that it stays out of the history of your shell. An admin creates it with\n" +
 			"`slipway tokens create`. --ca is /var/lib/slipway/server/machine/trust.pem on each server; copy it from\n" +
 			"there. It is not secret.",
-		Example: "  slipway login rack.example.com:7420 --ca ca.crt < token", Args: shell.Between(1, 1),
+		Example: "  slipway login rack.example.com:7420 --ca ca.crt\n  slipway login rack.example.com:7420 --ca ca.crt < token",
+		Args:    shell.Between(1, 1),
 		Run: func(ctx context.Context, args []string) error {
 			target := client.Context{Addr: args[0], Token: token}
 			if ca != "" {
@@ -31,22 +34,26 @@ func (s CLI) loginCommand() *cobra.Command {
 				}
 				target.CA = string(pem)
 			}
-			return s.login(ctx, name, target)
+			if browser && token != "" {
+				return shell.Usage("--browser gets a token from the login provider; leave out --token")
+			}
+			return s.login(ctx, name, target, browser)
 		},
 	})
 	c.Flags().StringVar(&name, "name", "", "name for the rack on this machine (default: its own name)")
 	c.Flags().StringVar(&ca, "ca", "", "file with the certificate of the rack CA")
 	c.Flags().StringVar(&token, "token", "", "the token, instead of standard input")
+	c.Flags().BoolVar(&browser, "browser", false, "log in through the login provider, also without a terminal")
 	return c
 }
 
-func (s CLI) login(ctx context.Context, name string, target client.Context) error {
-	conf, err := s.LoadConfig()
+func (s CLI) login(ctx context.Context, name string, target client.Context, browser bool) error {
+	_, err := s.LoadConfig() // before anybody approves in vain
 	if err != nil {
 		return err
 	}
 	if target.Token == "" {
-		if target.Token, err = s.ReadSecret(ctx, "Token: "); err != nil {
+		if target.Token, err = s.askToken(ctx, target, browser); err != nil {
 			return err
 		}
 	}
@@ -61,6 +68,10 @@ func (s CLI) login(ctx context.Context, name string, target client.Context) erro
 		if info, err = s.Rack.Rack(ctx); err == nil {
 			target.Others, err = otherServers(ctx, s.Rack, target.Addr)
 		}
+		if who, failed := s.Rack.Caller(ctx); err == nil && failed == nil && who.Person != nil {
+			target.Person = who.Name
+			return fmt.Sprintf("%s, as %s (%s of %s)", info.Name, who.Name, who.Role, tokenApps(who)), nil
+		}
 		return info.Name, err
 	})
 	if err != nil {
@@ -71,6 +82,10 @@ func (s CLI) login(ctx context.Context, name string, target client.Context) erro
 	}
 	if ca := s.Rack.CA(); ca != "" {
 		target.CA = ca
+	}
+	conf, err := s.LoadConfig()
+	if err != nil {
+		return err
 	}
 	conf.Racks[name], conf.Current = target, name
 	if err := s.SaveConfig(conf); err != nil {

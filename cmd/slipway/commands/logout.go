@@ -11,22 +11,23 @@ import (
 func (s CLI) logoutCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: "logout [RACK]", Names: shell.RackNames, Short: "Log out of a rack", Args: shell.Between(0, 1),
-		Long: "Forget the current rack, or the one that you name, and its token on this machine. The token itself\n" +
-			"stays valid until it expires, or an admin removes it with `slipway tokens remove`.",
+		Long: "Forget the current rack, or the one that you name, and its token on this machine. A login through\n" +
+			"the provider ends. A static token stays valid until it expires, or an admin removes it with\n" +
+			"`slipway tokens remove`.",
 		Example: "  slipway logout\n  slipway logout staging",
-		Run:     func(_ context.Context, args []string) error { return s.logout(shell.First(args)) },
+		Run:     func(ctx context.Context, args []string) error { return s.logout(ctx, shell.First(args)) },
 	})
 }
 
-func (s CLI) logout(name string) error {
+func (s CLI) logout(ctx context.Context, name string) error {
 	if name != "" && s.RackFlag != "" && name != s.RackFlag {
 		return shell.Usage("you named two racks: %q and -r %q", name, s.RackFlag)
 	}
+	conf, err := s.LoadConfig()
+	if err != nil {
+		return err
+	}
 	if name == "" {
-		conf, err := s.LoadConfig()
-		if err != nil {
-			return err
-		}
 		if name, _, err = s.ChooseRack(conf); err != nil {
 			return err
 		}
@@ -37,6 +38,10 @@ func (s CLI) logout(name string) error {
 	}
 	if err := s.removeContext(name); err != nil {
 		return err
+	}
+	if target := conf.Racks[name]; target.Person != "" {
+		s.endLogin(ctx, target)
+		return nil
 	}
 	s.Say("Its token stays valid; to end that, an admin runs: slipway tokens remove NAME")
 	return nil

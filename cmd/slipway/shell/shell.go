@@ -42,6 +42,8 @@ type Shell struct {
 	// name is the name of the rack in the configuration file, or "" if it is not in there. ca is the certificate
 	// CA that was saved with it.
 	name, ca string
+	// endJob stops renewing the login of a CI job; nil outside of one.
+	endJob func()
 }
 
 // New returns a shell with the given streams and environment.
@@ -59,6 +61,10 @@ func New(in io.Reader, out, err io.Writer, env []string) *Shell {
 
 // Close closes the connection to the rack, and saves its CA if that has changed.
 func (s *Shell) Close() {
+	if s.endJob != nil {
+		s.endJob()
+		s.endJob = nil
+	}
 	if s.Rack == nil {
 		return
 	}
@@ -100,6 +106,11 @@ func (s *Shell) Connect(ctx context.Context) (*client.Client, error) {
 	name, target, err := s.ChooseRack(conf)
 	if err != nil {
 		return nil, err
+	}
+	if name == "" && target.Token == "" && s.inJob() {
+		if target.Token, err = s.logInJob(ctx, target); err != nil {
+			return nil, err
+		}
 	}
 	s.name, s.ca = name, target.CA
 	s.Rack, err = client.Dial(ctx, target)

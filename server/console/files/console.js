@@ -173,6 +173,7 @@ if (code && location.hash.length > 1) {
 	history.replaceState(null, "", location.pathname);
 	code.hidden = document.querySelector("label[for=code]").hidden = true;
 	document.getElementById("how").textContent = "Your link signs you in once, in this browser.";
+	document.getElementById("provider")?.remove();
 	document.querySelector("#sign-in button").focus();
 }
 

@@ -1,0 +1,139 @@
+package commands
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) loginRulesCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "rules", Short: "List, set and remove the rules that give roles",
+		Long: "List the rules by which people and CI jobs get a role. If several match, the highest role counts, for\n" +
+			"the apps and teams of the rules with that role. Without a rule, nobody gets in.",
+		Example: "  slipway logins rules",
+		Run:     func(ctx context.Context, _ []string) error { return s.listLoginRules(ctx) },
+	})
+	c.AddCommand(s.setLoginRuleCommand(), s.NewCommand(shell.Command{
+		Use: "remove NAME", Short: "Remove a rule", Args: shell.Between(1, 1),
+		Long:    "Remove a rule. People and jobs lose at once what it has given them.",
+		Example: "  slipway logins rules remove ops",
+		Run: func(ctx context.Context, args []string) error {
+			return s.changeLogins(ctx, "Removing rule", "removed", args[0], (*client.Client).RemoveLoginRule)
+		},
+	}))
+	return c
+}
+
+// ruleFlags are the flags of `slipway logins rules set`.
+type ruleFlags struct {
+	rule                        api.LoginRule
+	jobs                        api.JobRule
+	github, gitlab              string
+	apps, teams, branches, tags []string
+}
+
+func (s CLI) setLoginRuleCommand() *cobra.Command {
+	var f ruleFlags
+	c := s.NewCommand(shell.Command{
+		Use: "set NAME", Short: "Add or replace a rule", Args: shell.Between(1, 1),
+		Long: "Give a role to the people of a group, to those with a verified address of a domain, to one subject,\n" +
+			"or to the CI jobs of a repository. A rule with the same name is replaced. It holds at once, also for\n" +
+			"those who are logged in.",
+		Example: "  slipway logins rules set ops --group ops --role admin\n" +
+			"  slipway logins rules set staff --domain example.com --role viewer\n" +
+			"  slipway logins rules set ci --github 123456 --branch main --role deployer --app hello",
+		Run: func(ctx context.Context, args []string) error {
+			r, err := f.read(args[0])
+			if err != nil {
+				return err
+			}
+			return s.setLoginRule(ctx, r)
+		},
+	})
+	flags := c.Flags()
+	flags.StringVar(&f.rule.Role, "role", "", "the role that it gives, as for slipway tokens create")
+	flags.StringArrayVarP(&f.apps, "app", "a", nil, "only for this app; may be repeated (default: all apps)")
+	flags.StringArrayVar(&f.teams, "team", nil, "only for the apps of this team; may be repeated")
+	flags.StringVar(&f.rule.Group, "group", "", "for the people in this group of the provider")
+	flags.StringVar(&f.rule.Domain, "domain", "", "for the people with a verified e-mail address of this domain")
+	flags.StringVar(&f.rule.Subject, "subject", "", "for the person with this subject at the provider")
+	flags.StringVar(&f.github, "github", "", "for the jobs of the GitHub repository with this numeric ID")
+	flags.StringVar(&f.gitlab, "gitlab", "", "for the jobs of the GitLab project with this numeric ID")
+	flags.StringVar(&f.jobs.Issuer, "issuer", "", "jobs: the issuer of your own GitHub Enterprise or GitLab")
+	flags.StringArrayVar(&f.branches, "branch", nil, "jobs: on this branch, or pattern with *; may be repeated")
+	flags.StringArrayVar(&f.tags, "tag", nil, "jobs: on this tag, or pattern with *; may be repeated")
+	flags.StringArrayVar(&f.jobs.Refs, "ref", nil, "jobs: on another ref, such as refs/pull/*/merge; may be repeated")
+	flags.StringSliceVar(&f.jobs.Events, "event", nil, "jobs: started by these events (default: a push, or by hand)")
+	flags.StringVar(&f.jobs.Environment, "environment", "", "jobs: only in this environment of the host")
+	flags.BoolVar(&f.jobs.Unprotected, "unprotected", false, "jobs: also on refs that GitLab does not protect")
+	return c
+}
+
+// read returns the rule that the flags describe.
+func (f *ruleFlags) read(name string) (api.LoginRule, error) {
+	r, jobs := f.rule, f.jobs
+	r.Name = name
+	for _, app := range f.apps {
+		r.Apps = append(r.Apps, api.AppName(app))
+	}
+	for _, team := range f.teams {
+		r.Teams = append(r.Teams, api.TeamName(team))
+	}
+	for _, branch := range f.branches {
+		jobs.Refs = append(jobs.Refs, "refs/heads/"+branch)
+	}
+	for _, tag := range f.tags {
+		jobs.Refs = append(jobs.Refs, "refs/tags/"+tag)
+	}
+	switch {
+	case r.Role == "":
+		return r, shell.Usage("--role is missing; the roles are those of: slipway tokens create --help")
+	case f.github != "" && f.gitlab != "":
+		return r, shell.Usage("a rule is for --github or for --gitlab; set one for each")
+	case f.github != "":
+		jobs.Host, jobs.RepositoryID, r.Jobs = api.JobGitHub, f.github, &jobs
+	case f.gitlab != "":
+		jobs.Host, jobs.RepositoryID, r.Jobs = api.JobGitLab, f.gitlab, &jobs
+	case len(jobs.Refs)+len(jobs.Events) > 0 || jobs.Issuer+jobs.Environment != "" || jobs.Unprotected:
+		return r, shell.Usage("the flags for jobs need a repository; name it with --github ID or --gitlab ID")
+	}
+	return r, nil
+}
+
+func ruleApps(r api.LoginRule) string { return tokenApps(api.Token{Apps: r.Apps, Teams: r.Teams}) }
+
+func (s CLI) setLoginRule(ctx context.Context, r api.LoginRule) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	err = s.Step("Setting rule "+shell.OneLine(r.Name), func() (string, error) {
+		r, err = rack.PutLoginRule(ctx, r)
+		return r.Role + " of " + ruleApps(r) + " for " + shell.OneLine(r.Who()), err
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(r, shell.Nothing)
+}
+
+func (s CLI) listLoginRules(ctx context.Context) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := rack.Logins(ctx)
+	if err != nil {
+		return err
+	}
+	var rows [][]string
+	for _, r := range all.Rules {
+		rows = append(rows, []string{r.Name, r.Role, ruleApps(r), r.Who()})
+	}
+	return s.Print(all.Rules, func() error { return s.Table([]string{"NAME", "ROLE", "APPS", "FOR"}, rows) })
+}

@@ -1,0 +1,114 @@
+package state
+
+import (
+	"slices"
+	"time"
+
+	"slipway/api"
+)
+
+// LoginProvider is the OpenID Connect provider of the rack. The secret of the client is encrypted with the keyring.
+type LoginProvider struct {
+	api.LoginProvider
+	Sealed []byte
+}
+
+// loginCommand changes who may log in, or who has.
+type loginCommand interface{ changeLogins(c *change) *api.Error }
+
+// Commands about the provider.
+type (
+	// PutLoginProvider sets the provider. Another issuer or client ends the logins of all people.
+	PutLoginProvider struct{ Provider LoginProvider }
+	// RemoveLoginProvider removes the provider, and ends the logins of all people.
+	RemoveLoginProvider struct{}
+	// SweepLogins removes what has expired.
+	SweepLogins struct{}
+)
+
+// Type names of the commands in the log.
+func (PutLoginProvider) Type() string    { return "put_login_provider" }
+func (RemoveLoginProvider) Type() string { return "remove_login_provider" }
+func (SweepLogins) Type() string         { return "sweep_logins" }
+
+// LoginProvider returns the provider of the rack.
+func (v *View) LoginProvider() (*LoginProvider, bool) { return v.login.Get("provider") }
+
+// NoLoginProvider returns the error for a rack without a provider.
+func NoLoginProvider() *api.Error {
+	return api.Errorf(api.CodeNotFound, "the rack has no login provider; an admin sets one with: slipway logins provider")
+}
+
+func (cmd PutLoginProvider) changeLogins(c *change) *api.Error {
+	p := cmd.Provider
+	if p.Issuer == "" || p.ClientID == "" || p.Console == "" {
+		return api.Errorf(api.CodeInvalid, "a login provider needs an issuer, a client and the address of the console")
+	}
+	c.event("login.provider-set", "", p.Issuer, "client "+p.ClientID+", console "+p.Console)
+	if old, ok := c.LoginProvider(); ok && (old.Issuer != p.Issuer || old.ClientID != p.ClientID) {
+		c.logOutAll("the provider was replaced")
+	}
+	put(c, &c.login, "provider", &p)
+	return nil
+}
+
+func (RemoveLoginProvider) changeLogins(c *change) *api.Error {
+	p, ok := c.LoginProvider()
+	if !ok {
+		return NoLoginProvider()
+	}
+	c.event("login.provider-removed", "", p.Issuer, "")
+	c.logOutAll("the provider was removed")
+	drop(c, &c.login, "provider")
+	return nil
+}
+
+func (c *change) logOutAll(why string) {
+	for _, p := range slices.Collect(c.People()) {
+		c.logOut(*p, why)
+	}
+}
+
+// staleLogins returns the people who are logged in nowhere any more, those whom the rack can forget, and the tokens of
+// jobs that have expired.
+func (v *View) staleLogins(now time.Time) (ended, forgotten []*Person, jobs []*Token) {
+	used := map[string]bool{}
+	for p := range v.Passes() {
+		used[p.Token] = used[p.Token] || now.Before(p.Expires)
+	}
+	for p := range v.People() {
+		t, ok := v.Token(p.Token)
+		switch {
+		case p.Token != "" && (!ok || !used[t.ID] || !now.Before(t.Expires)):
+			ended = append(ended, p)
+		case p.Token == "" && !p.Removed && now.Sub(p.Checked) > personKept:
+			forgotten = append(forgotten, p)
+		}
+	}
+	for t := range v.Tokens() {
+		if t.Job != nil && !now.Before(t.Expires) {
+			jobs = append(jobs, t)
+		}
+	}
+	return ended, forgotten, jobs
+}
+
+// HasStaleLogins reports whether SweepLogins would remove something.
+func (v *View) HasStaleLogins(now time.Time) bool {
+	ended, forgotten, jobs := v.staleLogins(now)
+	return len(ended)+len(forgotten)+len(jobs) > 0
+}
+
+func (SweepLogins) changeLogins(c *change) *api.Error {
+	ended, forgotten, jobs := c.staleLogins(c.at)
+	for _, p := range ended {
+		c.logOut(*p, "all logins have ended")
+	}
+	for _, p := range forgotten {
+		drop(c, &c.people, personKey(p.Person))
+	}
+	for _, t := range jobs {
+		c.eraseToken(t)
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package auth
+
+import (
+	"context"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// loginRules returns the rules for logins through a provider, and for those of CI jobs.
+func loginRules() map[string]rule {
+	admin, static, anyone := rule{right: RightAdmin}, rule{right: RightAdmin, static: true}, rule{right: RightAnyone}
+	return map[string]rule{
+		control + "GetLogins":           admin,
+		control + "PutLoginProvider":    static,
+		control + "RemoveLoginProvider": static,
+		control + "PutLoginRule":        static,
+		control + "RemoveLoginRule":     admin,
+		control + "RemovePerson":        admin,
+		control + "AdmitPerson":         static,
+
+		// The provider or the host of the job says who calls these.
+		control + "GetLoginProvider": anyone,
+		control + "BeginLogin":       anyone,
+		control + "FinishLogin":      anyone,
+		control + "BeginDeviceLogin": anyone,
+		control + "GetDeviceLogin":   anyone,
+		control + "DenyDeviceLogin":  anyone,
+		control + "LogInJob":         anyone,
+	}
+}
+
+// checkLogin returns an error if a method needs a static token, and the caller has only logged in.
+func checkLogin(who Identity, r rule) error {
+	if r.static && (who.Person != nil || who.Job != nil) {
+		return api.Errorf(api.CodeDenied, "%s has a login that ends, and this gives access that would outlast it; "+
+			"use a static admin token, such as the one that root on a server gets with: slipwayd admin-token", who.Name)
+	}
+	return nil
+}
+
+// stillAllowed authenticates the caller of a stream again. It is an error to have lost rights since the stream began.
+func (g *Guard) stillAllowed(ctx context.Context, r rule) (Identity, error) {
+	now, err := g.caller(ctx, r)
+	if before, _ := Caller(ctx); err == nil && now.narrowed != before.narrowed {
+		err = api.Errorf(api.CodeDenied, "%s has lost rights since this began; try again with those that remain", now.Name)
+	}
+	return now, err
+}
+
+// expired returns the error for a token that has expired.
+func expired(t *state.Token) error {
+	switch {
+	case t.Person != nil:
+		return api.Errorf(api.CodeDenied, "the login of %s has ended; run: slipway login", t.Name)
+	case t.Job != nil:
+		return api.Errorf(api.CodeDenied, "the login of this job has ended, because it was not renewed; run the job again")
+	}
+	return api.Errorf(api.CodeDenied, "token %q expired on %s; ask an admin for a new one",
+		t.Name, t.Expires.UTC().Format(time.DateOnly))
+}

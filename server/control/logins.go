@@ -1,0 +1,120 @@
+package control
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/server/logins"
+)
+
+// GetLogins describes the provider, the rules, and the people who have logged in.
+func (s *Server) GetLogins(ctx context.Context, _ *pb.GetLoginsRequest) (*pb.Document, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	all := api.LoginSettings{Rules: []api.LoginRule{}, People: []api.PersonInfo{}, Audience: logins.Audience(v)}
+	if p, ok := v.LoginProvider(); ok {
+		all.Provider = &p.LoginProvider
+	}
+	for r := range v.LoginRules() {
+		all.Rules = append(all.Rules, r.LoginRule)
+	}
+	for p := range v.People() {
+		info := api.PersonInfo{Person: p.Person, Name: p.Name, Groups: p.Groups, Checked: p.Checked, Removed: p.Removed}
+		if t, ok := v.Token(p.Token); ok && s.cfg.Now().Before(t.Expires) {
+			info.Token, info.Rules, info.Renews = new(tokenInfo(t)), t.Rules, len(p.Sealed) > 0
+			info.Token.Deleted = v.LostApps(t)
+		}
+		all.People = append(all.People, info)
+	}
+	slices.SortFunc(all.People, func(a, b api.PersonInfo) int { return strings.Compare(a.Name, b.Name) })
+	return document(all, nil)
+}
+
+// PutLoginProvider sets the provider, if it answers. Only a login shows whether it knows the client.
+func (s *Server) PutLoginProvider(ctx context.Context, r *pb.PutLoginProviderRequest) (*pb.Document, error) {
+	p, err := pb.Unmarshal[api.LoginProvider](r.GetProvider())
+	if err == nil {
+		p, err = logins.Provider(p, r.GetClientSecret())
+	}
+	if err == nil {
+		err = s.issuers.Check(ctx, p.Issuer)
+	}
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	record := state.LoginProvider{LoginProvider: p}
+	if record.Sealed, err = seal(s.cfg.Keyring, r.GetClientSecret(), loginSecretOf(p)); err != nil {
+		return nil, pb.Error(err)
+	}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "provider", state.PutLoginProvider{Provider: record})
+	return document(p, err)
+}
+
+// RemoveLoginProvider removes the provider, and ends the logins of all people.
+func (s *Server) RemoveLoginProvider(ctx context.Context, r *pb.RemoveLoginProviderRequest) (*pb.Empty, error) {
+	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "provider", state.RemoveLoginProvider{})
+	return done(err)
+}
+
+// PutLoginRule adds or replaces a rule.
+func (s *Server) PutLoginRule(ctx context.Context, r *pb.PutLoginRuleRequest) (*pb.Document, error) {
+	rule, err := pb.Unmarshal[api.LoginRule](r.GetRule())
+	if err == nil {
+		rule, err = logins.Rule(rule)
+	}
+	if err == nil {
+		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "rule", state.PutLoginRule{Rule: rule})
+	}
+	return document(rule, err)
+}
+
+// RemoveLoginRule removes a rule.
+func (s *Server) RemoveLoginRule(ctx context.Context, r *pb.LoginNameRequest) (*pb.Empty, error) {
+	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "rule", state.RemoveLoginRule{Name: r.GetName()})
+	return done(err)
+}
+
+// RemovePerson ends the logins of a person, and refuses new ones. Open streams end within seconds.
+func (s *Server) RemovePerson(ctx context.Context, r *pb.LoginNameRequest) (*pb.Empty, error) {
+	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "person", state.RemovePerson{Name: r.GetName()})
+	return done(err)
+}
+
+// AdmitPerson lets a person who was removed log in again.
+func (s *Server) AdmitPerson(ctx context.Context, r *pb.LoginNameRequest) (*pb.Empty, error) {
+	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "person", state.AdmitPerson{Name: r.GetName()})
+	return done(err)
+}
+
+// RenewLogins reads the groups of people again, until ctx ends. Only the leader runs it.
+func (s *Server) RenewLogins(ctx context.Context) error {
+	return logins.Renewer{Store: s.cfg.Store, Secrets: s.secrets, Issuers: s.issuers, Log: s.cfg.Log}.Run(ctx)
+}
+
+func loginSecretOf(p api.LoginProvider) string { return "login/" + p.Issuer + " " + p.ClientID }
+
+func refreshOf(p api.Person) string { return "refresh/" + p.Issuer + " " + p.Subject }
+
+// LoginProvider opens the secret of the rack at its provider.
+func (s *Secrets) LoginProvider(p *state.LoginProvider) (string, error) {
+	return open[string](s.keyring, p.Sealed, loginSecretOf(p.LoginProvider))
+}
+
+// Refresh opens the refresh token of a person.
+func (s *Secrets) Refresh(p *state.Person) (string, error) {
+	return open[string](s.keyring, p.Sealed, refreshOf(p.Person))
+}
+
+// SealRefresh seals the refresh token of a person; nil for none.
+func (s *Secrets) SealRefresh(p api.Person, token string) ([]byte, error) {
+	if token == "" {
+		return nil, nil
+	}
+	return seal(s.keyring, token, refreshOf(p))
+}

@@ -1,0 +1,116 @@
+package logins
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+const (
+	// RenewAfter is the age at which the claims of a person are read again. Providers end a refresh token that was not
+	// used for a while, Keycloak after half an hour.
+	RenewAfter = 15 * time.Minute
+	lookEvery  = time.Minute
+	// renewalsMax is how many people are renewed at once.
+	renewalsMax = 4
+)
+
+// Store is the replicated state.
+type Store interface {
+	View() *state.View
+	Propose(ctx context.Context, e state.Entry) (state.Result, error)
+}
+
+// Secrets opens and seals the secrets of logins.
+type Secrets interface {
+	LoginProvider(p *state.LoginProvider) (string, error)
+	Refresh(p *state.Person) (string, error)
+	SealRefresh(p api.Person, token string) ([]byte, error)
+}
+
+// Renewer reads the groups of people again, and removes the logins that have ended. Only the leader runs it.
+type Renewer struct {
+	Store   Store
+	Secrets Secrets
+	Issuers *Issuers
+	Log     *slog.Logger
+}
+
+// Run renews until ctx ends.
+func (r Renewer) Run(ctx context.Context) error {
+	tick := time.NewTicker(lookEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			if err := r.Once(ctx); err != nil && ctx.Err() == nil {
+				r.Log.Warn("logins not renewed", "err", err)
+			}
+		}
+	}
+}
+
+// Once does what is due now, and returns the first error.
+func (r Renewer) Once(ctx context.Context) error {
+	now := r.Issuers.now()
+	if r.Store.View().HasStaleLogins(now) {
+		if err := r.propose(ctx, state.SweepLogins{}); err != nil {
+			return err
+		}
+	}
+	v := r.Store.View()
+	p, ok := v.LoginProvider()
+	if !ok {
+		return nil
+	}
+	secret, err := r.Secrets.LoginProvider(p)
+	if err != nil {
+		return err
+	}
+	var group errgroup.Group
+	group.SetLimit(renewalsMax)
+	for person := range v.People() {
+		if len(person.Sealed) > 0 && now.Sub(person.Checked) >= RenewAfter {
+			group.Go(func() error { return r.renew(ctx, Client{p.LoginProvider, secret}, person) })
+		}
+	}
+	return group.Wait()
+}
+
+// renew asks the provider about a person. If it does not answer, the token runs out by itself.
+func (r Renewer) renew(ctx context.Context, c Client, p *state.Person) error {
+	token, err := r.Secrets.Refresh(p)
+	if err != nil {
+		return err
+	}
+	cmd := state.RenewPerson{Person: p.Person, Checked: p.Checked}
+	answer, failed := r.Issuers.refresh(ctx, c, token)
+	if answer.Refresh != "" && answer.Refresh != token { // the old one may be used up, whatever has failed since
+		if cmd.Sealed, err = r.Secrets.SealRefresh(p.Person, answer.Refresh); err != nil {
+			return err
+		}
+	}
+	switch {
+	case errors.Is(failed, errRefused), failed == nil && answer.Claims.Person != p.Person:
+		cmd.Refused, failed = true, nil
+	case failed == nil:
+		cmd.Claims = &answer.Claims
+	case cmd.Sealed == nil:
+		return failed
+	}
+	return errors.Join(failed, r.propose(ctx, cmd))
+}
+
+// propose stores a command. Apply rejects it only if a newer login has overtaken it, which is fine.
+func (r Renewer) propose(ctx context.Context, cmd state.Command) error {
+	_, err := r.Store.Propose(ctx, state.Entry{At: r.Issuers.now(), Actor: "rack", Command: cmd})
+	return err
+}
