@@ -12,6 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/consts"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/cmd/slipway/draft"
 	"slipway/manifest"
 )
 
@@ -132,7 +133,7 @@ type converter struct {
 	databases map[string]*database  // the services that become resources
 	paths     map[string]*hostPath  // what is mounted, by the source of its mounts
 	rooted    map[string]string     // see noteRooted, by absolute path
-	top       *table
+	top       *draft.Table
 	configs   map[string]string // their IDs, by what they hold
 	secrets   map[string]string // marked texts, by name
 	dotEnvOf  map[string]string // the included .env that has a variable; "" for that of the project
@@ -155,7 +156,7 @@ func Read(ctx context.Context, o Options) (*App, error) {
 		names: map[string]string{}, databases: map[string]*database{}, paths: map[string]*hostPath{},
 		configs: map[string]string{}, secrets: map[string]string{}, dotEnvOf: map[string]string{},
 		rooted: map[string]string{},
-		top:    newTable("generate", "resources", "volumes", "configs", "services", "balancers"),
+		top:    draft.New("generate", "resources", "volumes", "configs", "services", "balancers"),
 	}
 	model := c.load(ctx)
 	if err := c.failure(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"slipway/api"
+	"slipway/cmd/slipway/draft"
 	"slipway/manifest"
 )
 
@@ -54,7 +55,7 @@ type database struct {
 	kind  string
 	env   map[string]string // marked texts
 	data  string            // the directory in which its image has the data
-	table *table            // all but its files
+	table *draft.Table      // all but its files
 }
 
 func (d *database) isPostgres() bool { return strings.HasPrefix(d.kind, "post") }
@@ -102,7 +103,7 @@ func backupsOf(s types.ServiceConfig) string {
 
 // database describes a service as a resource, or says why it cannot be one.
 func (c *converter) database(s types.ServiceConfig, kind string) (*database, error) {
-	d := &database{kind: kind, env: c.databaseEnvironment(s), table: newTable(), data: "/var/lib/mysql"}
+	d := &database{kind: kind, env: c.databaseEnvironment(s), table: draft.New(), data: "/var/lib/mysql"}
 	if d.isRedis() {
 		d.data = "/data"
 	} else if d.isPostgres() {
@@ -127,17 +128,17 @@ func (c *converter) database(s types.ServiceConfig, kind string) (*database, err
 		return nil, err
 	}
 	t := d.table
-	t.text("type", kind)
-	t.text("image", c.vars.text(s.Image, s.Name, "image"))
-	t.texts("aliases", c.vars.texts(c.aliases(s), s.Name, "alias"))
+	t.Text("type", kind)
+	t.Text("image", c.vars.text(s.Image, s.Name, "image"))
+	t.Texts("aliases", c.vars.texts(c.aliases(s), s.Name, "alias"))
 	if arguments, err = c.writeLogin(s, d, arguments); err != nil {
 		return nil, err
 	}
-	t.some("arguments", c.vars.texts(arguments, s.Name, "command"))
+	t.Some("arguments", c.vars.texts(arguments, s.Name, "command"))
 	for _, name := range sortedKeys(d.env) {
-		t.add("environment", scalar(name+"="+c.vars.text(d.env[name], s.Name, name)))
+		t.Add("environment", draft.Scalar(name+"="+c.vars.text(d.env[name], s.Name, name)))
 	}
-	writeOptions(t.table("options"), d, amountsOf(s))
+	writeOptions(t.Table("options"), d, amountsOf(s))
 	return d, c.try(s, d)
 }
 
@@ -200,23 +201,23 @@ func (c *converter) arguments(s types.ServiceConfig, d *database) ([]string, err
 }
 
 // writeOptions writes the memory and the CPU of a resource.
-func writeOptions(t *table, d *database, a amounts) {
+func writeOptions(t *draft.Table, d *database, a amounts) {
 	limit := cmp.Or(a.memoryLimit, memoryLimit)
-	t.number("cpu", cmp.Or(a.cpu, cpuReserved))
+	t.Number("cpu", cmp.Or(a.cpu, cpuReserved))
 	reserved := int64(2 * memoryReserved)
 	if d.isRedis() {
 		reserved = memoryReserved
 	}
-	t.number("mem", min(cmp.Or(a.memory, reserved), limit))
-	t.number("limit", limit)
+	t.Number("mem", min(cmp.Or(a.memory, reserved), limit))
+	t.Number("limit", limit)
 }
 
 // try returns why the rack would not run a resource.
 func (c *converter) try(s types.ServiceConfig, d *database) error {
 	name, env := c.names[s.Name], c.vars.environment()
-	alone := newTable()
-	alone.table("resources").set(name, d.table.node)
-	text, err := yaml.Marshal(alone.node)
+	alone := draft.New()
+	alone.Table("resources").Set(name, d.table.Node)
+	text, err := yaml.Marshal(alone.Node)
 	if err != nil {
 		return err
 	}
@@ -230,8 +231,8 @@ func (c *converter) try(s types.ServiceConfig, d *database) error {
 // resource writes a database.
 func (c *converter) resource(s types.ServiceConfig, d *database) {
 	name := api.ResourceName(c.names[s.Name])
-	c.top.table("resources").set(string(name), d.table.node)
-	t := c.top.table("resources").table(string(name))
+	c.top.Table("resources").Set(string(name), d.table.Node)
+	t := c.top.Table("resources").Table(string(name))
 	c.checkNamespaces(s)
 	bring := ""
 	for _, v := range s.Volumes {

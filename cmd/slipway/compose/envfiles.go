@@ -15,6 +15,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/cmd/slipway/draft"
 	"slipway/manifest"
 	"slipway/manifest/values"
 )
@@ -175,7 +176,7 @@ func (c *converter) freeVariable(name, prefix string) string {
 		return c.vars.asked[name] || hasKey(c.vars.dotEnv, name) || c.memory.owns(name, "")
 	}
 	if taken(name) {
-		name = variableName(prefix + "_" + name)
+		name = draft.Variable(prefix + "_" + name)
 	}
 	for taken(name) {
 		name += "_"
@@ -202,7 +203,7 @@ func (c *converter) readSecret(name string, secret types.SecretConfig) string {
 	}
 	known := c.memory.Secrets[name]
 	if known.Variable == "" {
-		known.Variable = c.freeVariable(variableName(name), "secret")
+		known.Variable = c.freeVariable(draft.Variable(name), "secret")
 	}
 	text, found, why := "", false, "is external"
 	if secret.File != "" {
@@ -282,7 +283,7 @@ func (c *converter) getsAll(s types.ServiceConfig) bool {
 }
 
 // writeEnvironment writes the variables of a service.
-func (c *converter) writeEnvironment(t *table, s types.ServiceConfig) {
+func (c *converter) writeEnvironment(t *draft.Table, s types.ServiceConfig) {
 	env := c.environment(s)
 	for name, value := range env {
 		if value == nil {
@@ -290,14 +291,14 @@ func (c *converter) writeEnvironment(t *table, s types.ServiceConfig) {
 		}
 	}
 	if c.getsAll(s) {
-		t.texts("environment", []string{"*"})
+		t.Texts("environment", []string{"*"})
 		maps.DeleteFunc(env, func(_ string, value *string) bool { return value == nil })
 	}
 	for _, name := range sortedKeys(env) {
 		if env[name] == nil {
-			t.table("variables").null(name)
+			t.Table("variables").Null(name)
 		} else {
-			t.table("variables").text(name, c.vars.text(*env[name], s.Name, name))
+			t.Table("variables").Text(name, c.vars.text(*env[name], s.Name, name))
 		}
 	}
 }

@@ -45,12 +45,12 @@ func (c *converter) writeLogin(s types.ServiceConfig, d *database, arguments []s
 	default:
 		l, err = mysqlLogin(take)
 	}
-	t := d.table.table("login")
+	t := d.table.Table("login")
 	for _, part := range [][2]string{
 		{"user", l.user}, {"password", l.password}, {"rootPassword", l.rootPassword}, {"database", l.database},
 	} {
 		if part[1] != "" || part[0] == "password" {
-			t.text(part[0], c.vars.text(part[1], s.Name, part[0]))
+			t.Text(part[0], c.vars.text(part[1], s.Name, part[0]))
 		}
 	}
 	return arguments, cmp.Or(failed, err)

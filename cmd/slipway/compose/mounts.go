@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"slipway/cmd/slipway/draft"
 )
 
 // inheritVolumes replaces volumes_from by the mounts that it stands for, and a named volume that is a path by that.
@@ -58,7 +60,7 @@ func mountsAt(mounts []types.ServiceVolumeConfig, target string) bool {
 }
 
 // writeMounts writes the volumes, files and directories in memory of a service.
-func (c *converter) writeMounts(t *table, s types.ServiceConfig) {
+func (c *converter) writeMounts(t *draft.Table, s types.ServiceConfig) {
 	for _, v := range s.Volumes {
 		switch p := c.paths[v.Source]; {
 		case v.Type == types.VolumeTypeVolume:
@@ -85,7 +87,7 @@ func (c *converter) writeMounts(t *table, s types.ServiceConfig) {
 	c.mountSecrets(t, s)
 }
 
-func (c *converter) mountSecrets(t *table, s types.ServiceConfig) {
+func (c *converter) mountSecrets(t *draft.Table, s types.ServiceConfig) {
 	for _, use := range s.Secrets {
 		mountConfig(t, c.config("secret-"+use.Source, "value", c.vars.text(c.secrets[use.Source])), secretPath(use))
 	}
@@ -110,15 +112,15 @@ func (c *converter) sizeOption(service, options string) (size types.UnitBytes) {
 }
 
 // mountMemory mounts a directory in memory. Docker's have half of the machine's memory by default.
-func mountMemory(t *table, target string, size types.UnitBytes) {
-	dir := t.row("volumeOptions").table("emptyDir")
-	dir.text("mountPath", path.Clean(target))
-	dir.text("medium", "Memory")
-	dir.text("sizeLimit", fmt.Sprintf("%dMi", cmp.Or(megabytes(size), 1024)))
+func mountMemory(t *draft.Table, target string, size types.UnitBytes) {
+	dir := t.Row("volumeOptions").Table("emptyDir")
+	dir.Text("mountPath", path.Clean(target))
+	dir.Text("medium", "Memory")
+	dir.Text("sizeLimit", fmt.Sprintf("%dMi", cmp.Or(megabytes(size), 1024)))
 }
 
 // mountNamed mounts a volume that has a name, or is a service's own.
-func (c *converter) mountNamed(t *table, service string, v types.ServiceVolumeConfig) {
+func (c *converter) mountNamed(t *draft.Table, service string, v types.ServiceVolumeConfig) {
 	declared, at := c.project.Volumes[v.Source], c.at("volumes", v.Source)
 	switch options := declared.DriverOpts; {
 	case options["type"] == "tmpfs":
@@ -143,32 +145,32 @@ func (c *converter) mountNamed(t *table, service string, v types.ServiceVolumeCo
 
 // mountVolume mounts a volume, or a directory in one. All are declared as shared, so that they stay the same when
 // another service mounts them.
-func (c *converter) mountVolume(t *table, volume string, v types.ServiceVolumeConfig) {
+func (c *converter) mountVolume(t *draft.Table, volume string, v types.ServiceVolumeConfig) {
 	name, _, _ := strings.Cut(volume, "/")
-	c.top.table("volumes").table(name)
+	c.top.Table("volumes").Table(name)
 	entry := volume + ":" + v.Target
 	if v.ReadOnly {
 		entry += ":ro"
 	}
-	t.add("volumes", scalar(entry))
+	t.Add("volumes", draft.Scalar(entry))
 }
 
 // mountFiles mounts files of the release. Entrypoints often change the owner of their settings, so a mount that is not
 // read-only is a copy that the process can write to.
-func (c *converter) mountFiles(t *table, p *hostPath, v types.ServiceVolumeConfig) {
+func (c *converter) mountFiles(t *draft.Table, p *hostPath, v types.ServiceVolumeConfig) {
 	if mount := mountConfig(t, c.config(p.rel, "file", p.rel), v.Target); !v.ReadOnly {
-		mount.flag("writable", true)
+		mount.Flag("writable", true)
 	}
 }
 
 // mountConfigs mounts what a service has under configs.
-func (c *converter) mountConfigs(t *table, s types.ServiceConfig) {
+func (c *converter) mountConfigs(t *draft.Table, s types.ServiceConfig) {
 	for _, use := range s.Configs {
 		config, at := c.project.Configs[use.Source], c.at("configs", use.Source)
 		key, value := "value", config.Content
 		switch {
 		case bool(config.External):
-			value = c.required(at, "the external config "+use.Source, variableName(use.Source))
+			value = c.required(at, "the external config "+use.Source, draft.Variable(use.Source))
 		case config.Environment != "":
 			value = c.required(at, "config "+use.Source, config.Environment)
 		case config.File != "":
@@ -190,21 +192,21 @@ func (c *converter) config(name, key, value string) string {
 	if id, ok := c.configs[key+":"+value]; ok {
 		return id
 	}
-	id := label(name)
+	id := draft.Name(name)
 	for n := 2; slices.Contains(slices.Collect(maps.Values(c.configs)), id); n++ {
-		id = label(fmt.Sprintf("%.50s-%d", name, n))
+		id = draft.Name(fmt.Sprintf("%.50s-%d", name, n))
 	}
 	c.configs[key+":"+value] = id
-	row := c.top.row("configs")
-	row.text("id", id)
-	row.text(key, value)
+	row := c.top.Row("configs")
+	row.Text("id", id)
+	row.Text(key, value)
 	return id
 }
 
-func mountConfig(t *table, id, target string) *table {
-	row := t.row("configMounts")
-	row.text("id", id)
-	row.text("dir", path.Dir(target))
-	row.text("filename", path.Base(target))
+func mountConfig(t *draft.Table, id, target string) *draft.Table {
+	row := t.Row("configMounts")
+	row.Text("id", id)
+	row.Text("dir", path.Dir(target))
+	row.Text("filename", path.Base(target))
 	return row
 }

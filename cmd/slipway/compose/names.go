@@ -2,7 +2,6 @@ package compose
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,18 +9,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"slipway/api"
+	"slipway/cmd/slipway/draft"
 )
-
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
-
-// label makes a name for a manifest from any text.
-func label(text string) string {
-	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(text), "-"), "-")
-	if name == "" || name[0] <= '9' {
-		name = "s" + name
-	}
-	return strings.TrimRight(name[:min(len(name), api.NameMax)], "-")
-}
 
 // nameServices gives each service its name in the manifest. It depends on nothing but the name in Compose, so it never
 // changes.
@@ -31,7 +20,7 @@ func (c *converter) nameServices() {
 	for _, s := range c.services {
 		name := s.Name
 		if api.CheckName("service", name) != nil {
-			name = label(name)
+			name = draft.Name(name)
 			renamed = append(renamed, s.Name+" is "+name)
 		}
 		if other, ok := owners[name]; ok {
@@ -86,13 +75,13 @@ func (c *converter) hostname(s types.ServiceConfig) string {
 }
 
 // writeNames writes how a service is named, and how it finds others.
-func (c *converter) writeNames(t *table, s types.ServiceConfig) {
+func (c *converter) writeNames(t *draft.Table, s types.ServiceConfig) {
 	aliases := slices.DeleteFunc(c.aliases(s), func(name string) bool { return name == c.names[s.Name] })
-	t.some("aliases", c.vars.texts(aliases, s.Name, "alias"))
+	t.Some("aliases", c.vars.texts(aliases, s.Name, "alias"))
 	if name := c.hostname(s); name != "" {
-		t.text("hostname", c.vars.text(strings.TrimSuffix(name+"."+s.DomainName, "."), s.Name, "hostname"))
+		t.Text("hostname", c.vars.text(strings.TrimSuffix(name+"."+s.DomainName, "."), s.Name, "hostname"))
 	} else if s.DomainName != "" {
-		t.text("hostname", c.names[s.Name]+"."+s.DomainName)
+		t.Text("hostname", c.names[s.Name]+"."+s.DomainName)
 	}
 	for _, name := range sortedKeys(s.ExtraHosts) {
 		addresses, at := s.ExtraHosts[name], c.in(s.Name, "extra_hosts")
@@ -100,28 +89,28 @@ func (c *converter) writeNames(t *table, s types.ServiceConfig) {
 			c.note(at, "service %s: %s does not resolve, because a process cannot reach its node", s.Name, name)
 			continue
 		}
-		if t.table("hosts").text(name, addresses[0]); len(addresses) > 1 {
+		if t.Table("hosts").Text(name, addresses[0]); len(addresses) > 1 {
 			c.note(at, "service %s: %s has only its first address", s.Name, name)
 		}
 	}
 	c.writeDNS(t, s)
 }
 
-func (c *converter) writeDNS(t *table, s types.ServiceConfig) {
+func (c *converter) writeDNS(t *draft.Table, s types.ServiceConfig) {
 	const serversMax = 2
 	if len(s.DNS) > 0 {
-		t.table("dnsConfig").texts("nameservers", s.DNS[:min(len(s.DNS), serversMax)])
+		t.Table("dnsConfig").Texts("nameservers", s.DNS[:min(len(s.DNS), serversMax)])
 	}
 	if len(s.DNS) > serversMax {
 		c.note(c.in(s.Name, "dns"), "service %s asks only the first %d servers under dns", s.Name, serversMax)
 	}
 	searches := slices.DeleteFunc(slices.Clone(s.DNSSearch), func(s string) bool { return s == "." })
 	if len(searches) > 0 {
-		t.table("dnsConfig").texts("searches", searches)
+		t.Table("dnsConfig").Texts("searches", searches)
 	}
 	for _, option := range s.DNSOpts {
 		if n, err := strconv.ParseInt(strings.TrimPrefix(option, "ndots:"), 10, 32); err == nil {
-			t.table("dnsConfig").number("ndots", n)
+			t.Table("dnsConfig").Number("ndots", n)
 		} else {
 			c.note(c.in(s.Name, "dns_opt"), "service %s: dns_opt %s has no effect", s.Name, option)
 		}

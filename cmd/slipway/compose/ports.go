@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"slipway/cmd/slipway/draft"
 )
 
 // A Compose file does not say which protocol a port speaks, unless it has app_protocol. These are the usual ones.
@@ -148,12 +150,12 @@ func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
 	case c.runsOnce(s):
 		return what + " is not published, because the service runs once"
 	case p.Target == main.Target && p.Protocol == main.Protocol:
-		t := c.top.table("services").table(name)
-		if t.number("port", int64(p.Target)); main.scheme() != "http" {
-			t.text("port", fmt.Sprintf("%s:%d", main.scheme(), p.Target))
+		t := c.top.Table("services").Table(name)
+		if t.Number("port", int64(p.Target)); main.scheme() != "http" {
+			t.Text("port", fmt.Sprintf("%s:%d", main.scheme(), p.Target))
 		}
-		if health := t.table("health"); !health.has("command") {
-			health.flag("tcp", true)
+		if health := t.Table("health"); !health.Has("command") {
+			health.Flag("tcp", true)
 		}
 		if main.private {
 			return fmt.Sprintf("%s gets a PUBLIC URL, although it was published only on %s, as for a reverse proxy "+
@@ -176,15 +178,15 @@ func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
 	}
 	balancer := name
 	if p.Protocol == "udp" { // a balancer has each number once
-		balancer = label(name[:min(len(name), 59)] + "-udp")
+		balancer = draft.Name(name[:min(len(name), 59)] + "-udp")
 	}
-	t := c.top.table("balancers").table(balancer)
-	t.text("service", name)
+	t := c.top.Table("balancers").Table(balancer)
+	t.Text("service", name)
 	if listen := strconv.Itoa(int(p.listen)); p.Protocol == "udp" {
-		t.table("ports").table(listen).number("port", int64(p.Target))
-		t.table("ports").table(listen).text("protocol", "UDP")
+		t.Table("ports").Table(listen).Number("port", int64(p.Target))
+		t.Table("ports").Table(listen).Text("protocol", "UDP")
 	} else {
-		t.table("ports").number(listen, int64(p.Target))
+		t.Table("ports").Number(listen, int64(p.Target))
 	}
 	return fmt.Sprintf("%s is public as port %d of the rack", what, p.listen)
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"slipway/cmd/slipway/draft"
 )
 
 // In Compose a service reserves nothing and has no limit, unless it says so. Here it reserves little, so that ten fit
@@ -35,26 +37,26 @@ func amountsOf(s types.ServiceConfig) amounts {
 func megabytes(size types.UnitBytes) int64 { return max(0, (int64(size)+1<<20-1)>>20) }
 
 // writeScale writes the number of copies and what each gets.
-func (c *converter) writeScale(service *table, s types.ServiceConfig) {
+func (c *converter) writeScale(service *draft.Table, s types.ServiceConfig) {
 	if s.Deploy != nil && s.Deploy.Mode == "global" {
-		service.flag("agent", true)
+		service.Flag("agent", true)
 	}
-	t, a := service.table("scale"), amountsOf(s)
+	t, a := service.Table("scale"), amountsOf(s)
 	if s.GetScale() != 1 {
-		t.number("count", int64(s.GetScale()))
+		t.Number("count", int64(s.GetScale()))
 	}
 	limit := cmp.Or(a.memoryLimit, memoryLimit)
-	t.number("cpu", min(cmp.Or(a.cpu, cpuReserved), cmp.Or(a.cpuLimit, math.MaxInt32)))
-	t.number("memory", min(cmp.Or(a.memory, memoryReserved), limit))
-	t.table("limit").number("memory", limit)
+	t.Number("cpu", min(cmp.Or(a.cpu, cpuReserved), cmp.Or(a.cpuLimit, math.MaxInt32)))
+	t.Number("memory", min(cmp.Or(a.memory, memoryReserved), limit))
+	t.Table("limit").Number("memory", limit)
 	if a.cpuLimit > 0 {
-		t.table("limit").number("cpu", a.cpuLimit)
+		t.Table("limit").Number("cpu", a.cpuLimit)
 	}
 	for _, d := range devicesOf(s) {
 		if d.Driver != "nvidia" && !slices.Contains(d.Capabilities, "gpu") && len(s.Gpus) == 0 {
 			c.refuse(s.Name, []string{"deploy", "resources", "reservations", "devices"}, "a device that is no GPU", ofTheHost)
 		}
-		t.number("gpu", max(1, int64(d.Count), int64(len(d.IDs))))
+		t.Number("gpu", max(1, int64(d.Count), int64(len(d.IDs))))
 		if d.Count < 1 {
 			c.note(c.in(s.Name), "service %s gets GPUs of its own that the rack chooses: %d", s.Name, max(1, len(d.IDs)))
 		}

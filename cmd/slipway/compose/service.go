@@ -10,16 +10,18 @@ import (
 	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"slipway/cmd/slipway/draft"
 )
 
 // service writes a service, but for its published ports.
 func (c *converter) service(s types.ServiceConfig) {
-	t := c.top.table("services").table(c.names[s.Name])
+	t := c.top.Table("services").Table(c.names[s.Name])
 	c.writeImage(t, s)
 	if s.Entrypoint != nil {
-		t.texts("entrypoint", c.vars.texts(s.Entrypoint, s.Name, "entrypoint"))
+		t.Texts("entrypoint", c.vars.texts(s.Entrypoint, s.Name, "entrypoint"))
 	}
-	t.some("command", c.vars.texts(s.Command, s.Name, "command"))
+	t.Some("command", c.vars.texts(s.Command, s.Name, "command"))
 	if s.Command != nil && len(s.Command) == 0 && len(s.Entrypoint) == 0 {
 		c.note(c.in(s.Name, "command"), "service %s: the command is empty, so that of the image runs", s.Name)
 	}
@@ -33,13 +35,13 @@ func (c *converter) service(s types.ServiceConfig) {
 	c.writeLifecycle(t, s, "pre_stop", "preStop", s.PreStop)
 	c.writeScale(t, s)
 	if !c.runsOnce(s) {
-		c.writeHealth(t.table("health"), s.HealthCheck, s.Name)
+		c.writeHealth(t.Table("health"), s.HealthCheck, s.Name)
 	}
 }
 
 // writeImage writes where the image comes from. A service with both image and build is built, as by Compose on a
 // machine that has no such image; unless there is nothing to build it from.
-func (c *converter) writeImage(t *table, s types.ServiceConfig) {
+func (c *converter) writeImage(t *draft.Table, s types.ServiceConfig) {
 	if s.Build == nil { // the image may be one that another service builds
 		for _, other := range c.services {
 			if other.Build != nil && c.vars.value(other.Image) == c.vars.value(s.Image) {
@@ -49,7 +51,7 @@ func (c *converter) writeImage(t *table, s types.ServiceConfig) {
 	}
 	b := s.Build
 	if b == nil || b.DockerfileInline != "" {
-		t.text("image", c.vars.text(s.Image, s.Name, "image"))
+		t.Text("image", c.vars.text(s.Image, s.Name, "image"))
 		return
 	}
 	at, dockerfile := c.in(s.Name, "build"), absolute(b.Context, b.Dockerfile)
@@ -58,7 +60,7 @@ func (c *converter) writeImage(t *table, s types.ServiceConfig) {
 	switch built := err == nil && !remote(b.Context) && c.has(dockerfile); {
 	case !built && s.Image != "":
 		c.note(at, "service %s runs its image, because the source has no Dockerfile to build it from", s.Name)
-		t.text("image", c.vars.text(s.Image, s.Name, "image"))
+		t.Text("image", c.vars.text(s.Image, s.Name, "image"))
 		return
 	case remote(b.Context):
 		c.problem(at, "service %s: a build cannot come from a URL; clone it into the source, or name an image", s.Name)
@@ -69,14 +71,14 @@ func (c *converter) writeImage(t *table, s types.ServiceConfig) {
 	case !filepath.IsLocal(below):
 		c.problem(at, "service %s: %s is outside the context of the build; move it there", s.Name, c.short(dockerfile))
 	}
-	t = t.table("build")
-	if t.text("path", context); below != "Dockerfile" {
-		t.text("manifest", filepath.ToSlash(below))
+	t = t.Table("build")
+	if t.Text("path", context); below != "Dockerfile" {
+		t.Text("manifest", filepath.ToSlash(below))
 	}
 	if b.Target != "" {
-		t.text("target", b.Target)
+		t.Text("target", b.Target)
 	}
-	t.some("args", c.buildArguments(s.Name, b))
+	t.Some("args", c.buildArguments(s.Name, b))
 }
 
 func (c *converter) buildArguments(service string, b *types.BuildConfig) (args []string) {
@@ -92,31 +94,31 @@ func (c *converter) buildArguments(service string, b *types.BuildConfig) (args [
 }
 
 // writeProcess writes how the process is started and stopped.
-func (c *converter) writeProcess(t *table, s types.ServiceConfig) {
+func (c *converter) writeProcess(t *draft.Table, s types.ServiceConfig) {
 	if user := c.vars.value(s.User); strings.Trim(user, ":") != "" { // ${UID}:${GID} is often empty
-		t.text("user", c.vars.text(s.User, s.Name, "user"))
+		t.Text("user", c.vars.text(s.User, s.Name, "user"))
 	}
 	if c.vars.value(s.WorkingDir) != "" {
-		t.text("workdir", c.vars.text(s.WorkingDir, s.Name, "workdir"))
+		t.Text("workdir", c.vars.text(s.WorkingDir, s.Name, "workdir"))
 	}
-	t.flag("init", s.Init != nil && *s.Init) // the supervisor of many images must be process 1
+	t.Flag("init", s.Init != nil && *s.Init) // the supervisor of many images must be process 1
 	if s.Tty || s.StdinOpen {
-		t.flag("tty", true)
+		t.Flag("tty", true)
 	}
 	if s.StopSignal != "" {
-		t.table("termination").text("signal", s.StopSignal)
+		t.Table("termination").Text("signal", s.StopSignal)
 	}
-	t.table("termination").number("grace", seconds(s.StopGracePeriod, 10))
+	t.Table("termination").Number("grace", seconds(s.StopGracePeriod, 10))
 	for _, name := range sortedKeys(s.Ulimits) {
 		if u := s.Ulimits[name]; u.Soft == 0 && u.Hard == 0 {
-			t.table("ulimits").number(name, int64(u.Single))
+			t.Table("ulimits").Number(name, int64(u.Single))
 		} else {
-			t.table("ulimits").table(name).number("soft", int64(u.Soft))
-			t.table("ulimits").table(name).number("hard", int64(u.Hard))
+			t.Table("ulimits").Table(name).Number("soft", int64(u.Soft))
+			t.Table("ulimits").Table(name).Number("hard", int64(u.Hard))
 		}
 	}
 	for _, name := range sortedKeys(s.Sysctls) {
-		t.table("sysctls").text(name, s.Sysctls[name])
+		t.Table("sysctls").Text(name, s.Sysctls[name])
 	}
 }
 
@@ -129,12 +131,12 @@ func seconds(d *types.Duration, otherwise int64) int64 {
 }
 
 // writeSecurity writes the privileges, and refuses the namespaces of others.
-func (c *converter) writeSecurity(t *table, s types.ServiceConfig) {
+func (c *converter) writeSecurity(t *draft.Table, s types.ServiceConfig) {
 	if s.Privileged {
-		t.flag("privileged", true)
+		t.Flag("privileged", true)
 	}
 	if s.ReadOnly {
-		t.table("securityContext").flag("readOnlyRootFilesystem", true)
+		t.Table("securityContext").Flag("readOnlyRootFilesystem", true)
 	}
 	add, drop := capabilities(s.CapAdd), capabilities(s.CapDrop)
 	for _, name := range []string{"NET_RAW", "MKNOD"} { // ordinary in Docker, and privileges here
@@ -147,8 +149,8 @@ func (c *converter) writeSecurity(t *table, s types.ServiceConfig) {
 		add = appendNew(add, "AUDIT_WRITE") // Docker gives it, and sshd needs it
 	}
 	if len(add)+len(drop) > 0 {
-		t.table("securityContext").table("capabilities").some("add", add)
-		t.table("securityContext").table("capabilities").some("drop", drop)
+		t.Table("securityContext").Table("capabilities").Some("add", add)
+		t.Table("securityContext").Table("capabilities").Some("drop", drop)
 	}
 	for _, option := range s.SecurityOpt {
 		c.note(c.in(s.Name, "security_opt"), "no effect: security_opt %s (of %s); the rack's own profile applies", option, s.Name)
@@ -178,7 +180,7 @@ func capabilities(names []string) (all []string) {
 }
 
 // writeLifecycle writes commands that run beside the main one, as one line for a shell.
-func (c *converter) writeLifecycle(t *table, s types.ServiceConfig, key, as string, hooks []types.ServiceHook) {
+func (c *converter) writeLifecycle(t *draft.Table, s types.ServiceConfig, key, as string, hooks []types.ServiceHook) {
 	var commands []string
 	secret := false
 	for _, hook := range hooks {
@@ -194,35 +196,35 @@ func (c *converter) writeLifecycle(t *table, s types.ServiceConfig, key, as stri
 		line = c.vars.mark(reference{value: line})
 	}
 	if line != "" {
-		t.table("lifecycle").text(as, c.vars.text(line, s.Name, key))
+		t.Table("lifecycle").Text(as, c.vars.text(line, s.Name, key))
 	}
 }
 
 // writeHealth writes the check: the command of the Compose file, or else that of the image.
-func (c *converter) writeHealth(t *table, h *types.HealthCheckConfig, service string) {
+func (c *converter) writeHealth(t *draft.Table, h *types.HealthCheckConfig, service string) {
 	h = cmp.Or(h, &types.HealthCheckConfig{})
 	var defaults int64 // 0 leaves the image's
 	switch {
 	case h.Disable || len(h.Test) > 0 && h.Test[0] == "NONE":
 		return
 	case len(h.Test) < 2:
-		t.flag("image", true)
+		t.Flag("image", true)
 	case h.Test[0] == "CMD":
-		t.texts("command", c.vars.texts(h.Test[1:], service, "check"))
+		t.Texts("command", c.vars.texts(h.Test[1:], service, "check"))
 		defaults = 30
 	default:
-		t.texts("command", []string{"/bin/sh", "-c", c.vars.text(strings.Join(h.Test[1:], " "), service, "check")})
+		t.Texts("command", []string{"/bin/sh", "-c", c.vars.text(strings.Join(h.Test[1:], " "), service, "check")})
 		defaults = 30
 	}
 	set := func(key string, value, most int64) {
 		if value > 0 {
-			t.number(key, min(value, most))
+			t.Number(key, min(value, most))
 		}
 	}
 	set("interval", cmp.Or(seconds(h.Interval, 0), defaults), 3600)
 	set("timeout", cmp.Or(seconds(h.Timeout, 0), defaults), 3600)
 	if h.StartPeriod != nil || defaults > 0 {
-		t.number("grace", min(seconds(h.StartPeriod, 0), 86400))
+		t.Number("grace", min(seconds(h.StartPeriod, 0), 86400))
 	}
 	if h.Retries != nil {
 		set("retries", int64(min(*h.Retries, 1000)), 1000)
@@ -235,21 +237,21 @@ var conditions = map[string]string{
 }
 
 // writeOrder writes what a service waits for, and whether it runs once.
-func (c *converter) writeOrder(t *table, s types.ServiceConfig) {
+func (c *converter) writeOrder(t *draft.Table, s types.ServiceConfig) {
 	for _, name := range sortedKeys(s.DependsOn) {
 		if other, runs := c.project.Services[name]; runs && other.GetScale() > 0 { // else it is not required
 			condition := conditions[s.DependsOn[name].Condition]
 			if c.databases[name] != nil { // Docker would restart the service until the database answers
 				condition = conditions[types.ServiceConditionHealthy]
 			}
-			t.table("dependsOn").text(c.names[name], condition)
+			t.Table("dependsOn").Text(c.names[name], condition)
 		}
 	}
 	switch once := c.runsOnce(s); {
 	case once && c.awaited(s, types.ServiceConditionCompletedSuccessfully):
-		t.flag("once", true)
+		t.Flag("once", true)
 	case once:
-		t.flag("once", true)
+		t.Flag("once", true)
 		c.note(c.in(s.Name, "restart"), "service %s runs once in each deployment, to its end; if it should keep running, "+
 			"give it restart: always", s.Name)
 	case restartOf(s) == types.RestartPolicyNo:

@@ -11,6 +11,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"slipway/cmd/slipway/draft"
 )
 
 // In a marked text, each variable is replaced by a mark: the number of a reference between two runes of private use.
@@ -204,7 +206,7 @@ func (v *variables) text(text string, place ...string) string {
 	if spelling, ok := v.spelling(text); ok {
 		return spelling
 	}
-	name := variableName("COMPOSE_" + strings.Join(place, "_"))
+	name := draft.Variable("COMPOSE_" + strings.Join(place, "_"))
 	for value, taken := v.derived[name]; taken && value != v.value(text); value, taken = v.derived[name] {
 		name += "_"
 	}
@@ -244,15 +246,4 @@ func (v *variables) words(line string) ([]any, error) {
 		}
 	}
 	return words, nil
-}
-
-var notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
-
-// variableName makes the name of a variable from any text.
-func variableName(text string) string {
-	name := strings.Trim(notInVariable.ReplaceAllString(strings.ToUpper(text), "_"), "_")
-	if name == "" || name[0] <= '9' {
-		name = "V" + name
-	}
-	return name
 }
