@@ -92,8 +92,11 @@ type Spec struct {
 	Files   []File
 	// Devices are absolute paths of device nodes on the host, or of links to them. The process sees them at the same
 	// path and can read and write them as any user. Otherwise it has only the devices that every container has.
+	// With each comes what the host's specifications of CDI say that it needs, such as the libraries of its driver.
 	Devices []string
-	Limits  Limits
+	// Withheld are the devices of the host that are for other processes. CDI must not add them.
+	Withheld []string
+	Limits   Limits
 	// Ulimits win over Limits.Files. Sysctls are settings of the container's own namespaces; the caller decides which.
 	Ulimits []api.Ulimit
 	Sysctls map[string]string

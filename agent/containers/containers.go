@@ -160,7 +160,7 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 	}
 	s.Privileged, s.CapAdd = a.Spec.Privileged, a.Spec.Security.CapabilitiesAdd
 	setProcess(&s, a)
-	s.Devices = c.devices(a.Grant)
+	s.Devices, s.Withheld = c.devices(a.Grant), c.withheld(a.Grant)
 	if s.Files, err = files(a, a.Spec.Files); err != nil {
 		return s, err
 	}
@@ -211,6 +211,17 @@ func (c *Engine) devices(grant *api.Grant) []string {
 		}
 	}
 	return out
+}
+
+// withheld returns the devices of the node that a grant with devices does not have.
+func (c *Engine) withheld(grant *api.Grant) (out []string) {
+	if grant == nil || len(grant.Devices) == 0 {
+		return nil
+	}
+	for _, d := range c.Devices {
+		out = append(out, d.Instances...)
+	}
+	return slices.DeleteFunc(out, func(instance string) bool { return slices.Contains(grant.Devices, instance) })
 }
 
 // environ returns an environment as sorted NAME=value strings.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/containerd/v2/pkg/oci"
@@ -29,7 +30,8 @@ func withDevices(paths []string) oci.SpecOpts {
 			mode := *d.FileMode | ownerCanUse
 			uid, gid := s.Process.User.UID, s.Process.User.GID
 			d.Path, d.FileMode, d.UID, d.GID = path, &mode, &uid, &gid
-			s.Linux.Devices = append(s.Linux.Devices, *d)
+			fromCDI := func(other specs.LinuxDevice) bool { return other.Path == path }
+			s.Linux.Devices = append(slices.DeleteFunc(s.Linux.Devices, fromCDI), *d)
 			s.Linux.Resources.Devices = append(s.Linux.Resources.Devices, specs.LinuxDeviceCgroup{
 				Allow: true, Type: d.Type, Major: &d.Major, Minor: &d.Minor, Access: "rw",
 			})

@@ -156,7 +156,7 @@ func (m *machine) open(t *testing.T) *Engine {
 	t.Helper()
 	e, err := New(t.Context(), Config{
 		Socket: m.socket(), Namespace: m.cgroup, Dir: m.dir + "/engine", Sliplog: m.dir + "/sliplog", Init: "/usr/bin/tini-static",
-		Cgroup: m.cgroup, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		CDI: []string{m.dir + "/cdi"}, Cgroup: m.cgroup, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Hosts: func(host string) ([]docker.RegistryHost, error) {
 			if host != registryHost {
 				return nil, api.Errorf(api.CodeDenied, "images do not come from %s", host)
@@ -426,6 +426,7 @@ func (m *machine) fuse() string {
 
 func (m *machine) harness() *runtimetest.Harness {
 	return &runtimetest.Harness{
+		CDI:    m.dir + "/cdi",
 		Engine: m.engine, Dir: m.dir, Push: m.push, Fetches: m.fetches, Device: m.fuse(),
 		Reopen: func(t *testing.T) runtime.Runtime {
 			e := m.open(t)

@@ -66,10 +66,11 @@ func (e *Engine) options(s *runtime.Spec, info runtime.ImageInfo) ([]oci.SpecOpt
 	if s.NonRoot {
 		opts = append(opts, refuseRoot)
 	}
-	opts = append(opts, withDevices(s.Devices), withOwners(s.Mounts))
+	opts = append(opts, withOwners(s.Mounts))
 	if len(s.Files) > 0 {
 		opts = append(opts, e.withFiles(s)) // after the user, who owns the files
 	}
+	opts = append(opts, e.withCDI(s), withDevices(s.Devices))
 	if s.ReadOnlyRootFS {
 		opts = append(opts, oci.WithRootFSReadonly())
 	}

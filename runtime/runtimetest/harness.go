@@ -29,6 +29,8 @@ type Harness struct {
 	Fetches func(ref string) int
 	// Device is a device node of the host that containers do not have by default.
 	Device string
+	// CDI is the directory in which the engine looks for specifications of devices.
+	CDI string
 	// Reopen returns a new client of the same engine, as after a restart of the agent.
 	Reopen func(*testing.T) runtime.Runtime
 	// WithDaemonDown stops the engine's daemon while f runs. Containers keep running.

@@ -52,6 +52,7 @@ func Confine(t *testing.T, h *Harness) {
 		"capabilities and confinement":               privileges,
 		"mounts":                                     mounts,
 		"devices":                                    devices,
+		"what CDI says about devices":                cdi,
 		"files in memory":                            files,
 		"a group without a user":                     groupAlone,
 		"a file system that is read-only":            readOnly,
