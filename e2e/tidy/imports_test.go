@@ -44,6 +44,11 @@ func forbidden(pkg, path string) string {
 		return "what is shipped needs nothing of the tests"
 	case within(path, "github.com/aws/aws-sdk-go-v2") && !below(pkg, awsSDK):
 		return "a rack works without AWS, and the SDK is a quarter of the daemon; only these use it: " + awsSDK
+	case within(path, "github.com/hashicorp/nomad"):
+		return "its licence is not ours"
+	case within(path, "github.com/hashicorp/hcl") && pkg != "cmd/slipway/nomad",
+		within(path, "slipway/cmd/slipway/nomad") && !within(pkg, "cmd/slipway/commands"):
+		return "a file in HCL is a program, so only the CLI reads one"
 	}
 	for _, l := range layers {
 		if isOurs && below(pkg, l.folders) && !below(ours, "api internal "+l.folders+" "+l.may) {
@@ -71,6 +76,9 @@ func TestWrongImportsAreFound(t *testing.T) {
 		"server/console":       "slipway/server/control",
 		"server/control":       "slipway/agent/logs",
 		"agent/router/web":     "slipway/runtime",
+		"server/convox":        "github.com/hashicorp/hcl/v2",
+		"cmd/slipwayd/sim":     "slipway/cmd/slipway/nomad",
+		"cmd/slipway/nomad":    "github.com/hashicorp/nomad/api",
 		"cmd/slipwayd":         "slipway/e2e/rig",
 		"server/backups":       "github.com/aws/aws-sdk-go-v2/aws",
 	} {

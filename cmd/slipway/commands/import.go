@@ -35,7 +35,7 @@ func (s CLI) importCommand() *cobra.Command {
 		Use: "import", Short: "Import apps from other platforms", Example: "  slipway import convox shop.tgz --dry-run",
 		Long: "Import apps from other platforms.",
 		Run: func(context.Context, []string) error {
-			return shell.Usage("import takes: convox FILE; see: slipway import --help")
+			return shell.Usage("import takes: convox FILE, or nomad FILE; see: slipway import --help")
 		},
 	})
 	f := importFlags{}
@@ -52,7 +52,7 @@ func (s CLI) importCommand() *cobra.Command {
 	})
 	f.add(convox)
 	convox.Flags().BoolVarP(&f.confirmed, "yes", "y", false, "do not ask")
-	c.AddCommand(convox)
+	c.AddCommand(convox, s.importNomadCommand())
 	return c
 }
 

@@ -1,0 +1,116 @@
+package nomad
+
+import (
+	"encoding/base64"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/hashicorp/hcl/v2/ext/tryfunc"
+	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
+	"github.com/zclconf/go-cty/cty/function/stdlib"
+
+	"slipway/cmd/slipway/shell"
+)
+
+// functions returns those that a job file can call. With marked, file returns a mark.
+func (e *evaluator) functions(marked bool) map[string]function.Function {
+	all := map[string]function.Function{
+		"abs": stdlib.AbsoluteFunc, "ceil": stdlib.CeilFunc, "floor": stdlib.FloorFunc, "max": stdlib.MaxFunc,
+		"min": stdlib.MinFunc, "parseint": stdlib.ParseIntFunc,
+
+		"chomp": stdlib.ChompFunc, "format": stdlib.FormatFunc, "formatlist": stdlib.FormatListFunc,
+		"indent": stdlib.IndentFunc, "join": stdlib.JoinFunc, "lower": stdlib.LowerFunc, "upper": stdlib.UpperFunc,
+		"regex_replace": stdlib.RegexReplaceFunc, "replace": stdlib.ReplaceFunc, "split": stdlib.SplitFunc,
+		"strlen": stdlib.StrlenFunc, "substr": stdlib.SubstrFunc, "title": stdlib.TitleFunc, "trim": stdlib.TrimFunc,
+		"trimprefix": stdlib.TrimPrefixFunc, "trimspace": stdlib.TrimSpaceFunc, "trimsuffix": stdlib.TrimSuffixFunc,
+
+		"coalesce": stdlib.CoalesceFunc, "compact": stdlib.CompactFunc, "concat": stdlib.ConcatFunc,
+		"contains": stdlib.ContainsFunc, "distinct": stdlib.DistinctFunc, "element": stdlib.ElementFunc,
+		"flatten": stdlib.FlattenFunc, "keys": stdlib.KeysFunc, "length": stdlib.LengthFunc, "lookup": stdlib.LookupFunc,
+		"merge": stdlib.MergeFunc, "range": stdlib.RangeFunc, "reverse": stdlib.ReverseListFunc, "slice": stdlib.SliceFunc,
+		"sort": stdlib.SortFunc, "values": stdlib.ValuesFunc, "zipmap": stdlib.ZipmapFunc,
+
+		"csvdecode": stdlib.CSVDecodeFunc, "jsondecode": stdlib.JSONDecodeFunc, "jsonencode": stdlib.JSONEncodeFunc,
+		"can": tryfunc.CanFunc, "try": tryfunc.TryFunc,
+	}
+	for name, f := range map[string]func(string) (string, error){
+		"basename":     func(s string) (string, error) { return path.Base(s), nil },
+		"dirname":      func(s string) (string, error) { return path.Dir(s), nil },
+		"abspath":      func(s string) (string, error) { return filepath.Abs(e.locate(e.plain(s))) },
+		"base64encode": func(s string) (string, error) { return base64.StdEncoding.EncodeToString([]byte(s)), nil },
+		"base64decode": func(s string) (string, error) {
+			b, err := base64.StdEncoding.DecodeString(s)
+			return string(b), err
+		},
+		"file": func(name string) (string, error) { return e.include(e.plain(name), marked) },
+	} {
+		all[name] = function.New(&function.Spec{
+			Params: []function.Parameter{{Name: "text", Type: cty.String}}, Type: function.StaticReturnType(cty.String),
+			Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+				result, err := f(args[0].AsString())
+				e.spend(cty.StringVal(result))
+				return cty.StringVal(result), errors.Join(err, e.failed)
+			},
+		})
+	}
+	return all
+}
+
+// locate returns the path that a name in the job file means: from its directory, or else from the current one.
+func (e *evaluator) locate(name string) string {
+	beside := filepath.Join(e.dir, name)
+	if _, err := os.Lstat(beside); filepath.IsAbs(name) || err != nil && strings.HasPrefix(filepath.Clean(name), e.dir) {
+		return name
+	}
+	return beside
+}
+
+// include is the function file. A job file is often somebody else's, so it reads only in the directory of that.
+func (e *evaluator) include(name string, marked bool) (string, error) {
+	text, err := e.readBeside(name)
+	switch {
+	case err != nil && marked: // a condition about a secret may have led here
+		return "", err
+	case errors.Is(err, fs.ErrNotExist):
+		e.fail(e.line, "file(%.200q) does not exist; put it beside the job file", name)
+	case err != nil:
+		e.fail(e.line, "file(%.200q): %v; only texts in the directory of the job file are read, so copy it there", name, err)
+	case marked:
+		from := Variable{Name: filepath.Base(name), From: "the file " + name, Known: true, Value: text}
+		return e.mark(reference{Variable: from, file: true}), nil
+	}
+	return text, err
+}
+
+func (e *evaluator) readBeside(name string) (string, error) {
+	dir, errDir := filepath.Abs(e.dir)
+	file, errFile := filepath.Abs(e.locate(name))
+	rel, err := filepath.Rel(dir, file)
+	if errors.Join(errDir, errFile, err) != nil || !filepath.IsLocal(rel) {
+		return "", errors.New("it is outside")
+	}
+	root, err := os.OpenRoot(dir) // which follows no link that leads out
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	if info, err := root.Stat(rel); err != nil {
+		return "", err
+	} else if !info.Mode().IsRegular() || info.Size() > int64(FileMax) {
+		return "", errors.New("it is no file of at most " + FileMax.String())
+	}
+	content, err := root.ReadFile(rel)
+	if err == nil {
+		content, err = shell.Decode(content)
+	}
+	if err == nil && !utf8.Valid(content) {
+		err = errors.New("it is not UTF-8")
+	}
+	return cty.NormalizeString(strings.ReplaceAll(string(content), "\r\n", "\n")), err
+}
