@@ -34,7 +34,9 @@ func TestTeams(t *testing.T) {
 	r.BaseImages("busybox")
 	for _, team := range []string{"red", "blue"} {
 		r.Must("teams", "create", team, "--cpu", "500", "--memory", "4GiB", "--series", "1500")
-		r.secrets[team] = strings.TrimSpace(r.Must("tokens", "create", team, "--role", "deployer", "--team", team, "--secret-only"))
+		_, secret, err := r.CreateToken(t.Context(), client.NewToken{Name: team, Role: api.RoleDeployer, Teams: []api.TeamName{api.TeamName(team)}})
+		r.must(err)
+		r.secrets[team] = secret
 	}
 	r.deploys("blue", "blog", blog(""))
 	r.deploys("blue", "feed", "services:\n  web:"+serves)
@@ -128,7 +130,7 @@ func (r shared) priority() {
 // series has copies that name 900 new series for each scrape.
 func (r shared) series() {
 	r.deploys("red", "churn", "services:\n  web:"+strings.Replace(serves, "exec httpd -f",
-		`(while sleep 3; do seq 900 | sed "s/.*/calls{id=\"&-$$(date +%s)\"} 1/" >/tmp/m; mv /tmp/m /tmp/w/metrics; done) & exec httpd -f`, 1)+
+		`(while sleep 3; do seq 900 | sed "s/.*/calls{id=\"&-$(date +%s)\"} 1/" >/tmp/m; mv /tmp/m /tmp/w/metrics; done) & exec httpd -f`, 1)+
 		"    metrics: {path: /metrics}\n")
 	r.says("metrics --query count(calls) -a churn", "series of app churn are missing")
 	r.deploys("blue", "feed", "services:\n  web:"+serves+"    metrics: {path: /metrics}\n")

@@ -9,7 +9,7 @@ var foreign = []struct{ commands, hint string }{
 	{"auth:login, auth login", "use: slipway login ADDRESS"},
 	{"auth:logout, auth logout", "use: slipway logout"},
 	{"auth, auth:whoami, auth whoami", "use: slipway whoami"},
-	{"auth:token, auth token, authorizations, access, members, orgs, teams",
+	{"auth:token, auth token, authorizations, access, members, orgs",
 		"each person and job has a token; see: slipway tokens --help"},
 	{"dashboard", "use: slipway console"},
 	{"apps:open, apps open", "use: slipway open"},
