@@ -27,6 +27,8 @@ type App struct {
 	// Origin is the app that this one is a clone of; "" if it is none. Clones leave host names and ports to other apps,
 	// and their timers start suspended.
 	Origin AppName `json:"origin,omitempty" since:"9"`
+	// Preview is set if the app is the preview of a pull request.
+	Preview *PreviewOf `json:"preview,omitempty" since:"12"`
 	// Expires is when the rack deletes the app; zero for never.
 	Expires time.Time `json:"expires,omitzero" since:"9"`
 	// EndNoted is set when an event has said that this end is near.

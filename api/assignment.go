@@ -56,6 +56,8 @@ type BuildAssignment struct {
 	Platforms []string `json:"platforms,omitempty"`
 	// AppCreated tells the app from others that had its name. Older servers do not send it.
 	AppCreated time.Time `json:"app_created,omitzero"`
+	// Fork means that strangers wrote the source. No result of its steps may serve another app.
+	Fork bool `json:"fork,omitempty"`
 }
 
 // AssignmentSet is the complete, newest set of assignments for one node.

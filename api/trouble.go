@@ -19,6 +19,7 @@ const (
 	TroubleArchive     TroubleKind = "archive" // its object is the resource
 	TroubleCertificate TroubleKind = "certificate"
 	TroubleBuild       TroubleKind = "build"      // its object is the app
+	TroubleGit         TroubleKind = "git"        // its object is the app
 	TroubleDeployment  TroubleKind = "deployment" // its object is the app
 	TroubleTimer       TroubleKind = "timer"
 	TroubleDrain       TroubleKind = "drain" // of log lines
@@ -34,7 +35,7 @@ func TroubleKinds() []TroubleKind {
 	return []TroubleKind{
 		TroubleService, TroubleDatabase, TroubleStandby, TroubleNode, TroubleServer, TroubleBucket, TroubleDisk,
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
-		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel,
+		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit,
 	}
 }
 

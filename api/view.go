@@ -49,6 +49,8 @@ type AppInfo struct {
 	// Origin is the app that this one is a clone of, and Expires when the rack deletes it; zero for never.
 	Origin  AppName   `json:"origin,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`
+	// Preview is set if the app is the preview of a pull request.
+	Preview *PreviewOf `json:"preview,omitempty"`
 	// Closed and Confined are those of App.
 	Closed   bool `json:"closed,omitempty"`
 	Confined bool `json:"confined,omitempty"`

@@ -597,6 +597,279 @@ func (x *MetricsRequest) GetQuery() []byte {
 	return nil
 }
 
+type GitHostRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Host          []byte                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`             // api.GitHost; to remove one, only its name
+	Credential    string                 `protobuf:"bytes,2,opt,name=credential,proto3" json:"credential,omitempty"` // a token, or the key of a GitHub App; "" keeps the present one
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GitHostRequest) Reset() {
+	*x = GitHostRequest{}
+	mi := &file_control_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GitHostRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GitHostRequest) ProtoMessage() {}
+
+func (x *GitHostRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GitHostRequest.ProtoReflect.Descriptor instead.
+func (*GitHostRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *GitHostRequest) GetHost() []byte {
+	if x != nil {
+		return x.Host
+	}
+	return nil
+}
+
+func (x *GitHostRequest) GetCredential() string {
+	if x != nil {
+		return x.Credential
+	}
+	return ""
+}
+
+func (x *GitHostRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type ConnectGitRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Settings      []byte                 `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"` // api.GitSettings
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConnectGitRequest) Reset() {
+	*x = ConnectGitRequest{}
+	mi := &file_control_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConnectGitRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConnectGitRequest) ProtoMessage() {}
+
+func (x *ConnectGitRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConnectGitRequest.ProtoReflect.Descriptor instead.
+func (*ConnectGitRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ConnectGitRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *ConnectGitRequest) GetSettings() []byte {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *ConnectGitRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+// GitRunRequest names a branch or a pull request of the repository of an app. With neither, it is the app's branch.
+type GitRunRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Branch        string                 `protobuf:"bytes,2,opt,name=branch,proto3" json:"branch,omitempty"`
+	Pull          int32                  `protobuf:"varint,3,opt,name=pull,proto3" json:"pull,omitempty"`
+	Commit        string                 `protobuf:"bytes,4,opt,name=commit,proto3" json:"commit,omitempty"` // to approve
+	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GitRunRequest) Reset() {
+	*x = GitRunRequest{}
+	mi := &file_control_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GitRunRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GitRunRequest) ProtoMessage() {}
+
+func (x *GitRunRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GitRunRequest.ProtoReflect.Descriptor instead.
+func (*GitRunRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *GitRunRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *GitRunRequest) GetBranch() string {
+	if x != nil {
+		return x.Branch
+	}
+	return ""
+}
+
+func (x *GitRunRequest) GetPull() int32 {
+	if x != nil {
+		return x.Pull
+	}
+	return 0
+}
+
+func (x *GitRunRequest) GetCommit() string {
+	if x != nil {
+		return x.Commit
+	}
+	return ""
+}
+
+func (x *GitRunRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type SetPreviewsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Settings      []byte                 `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`                                                                 // api.PreviewSettings; none ends previews
+	Set           map[string]string      `protobuf:"bytes,3,rep,name=set,proto3" json:"set,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // variables; the others stay
+	Unset         []string               `protobuf:"bytes,4,rep,name=unset,proto3" json:"unset,omitempty"`
+	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetPreviewsRequest) Reset() {
+	*x = SetPreviewsRequest{}
+	mi := &file_control_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetPreviewsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetPreviewsRequest) ProtoMessage() {}
+
+func (x *SetPreviewsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetPreviewsRequest.ProtoReflect.Descriptor instead.
+func (*SetPreviewsRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *SetPreviewsRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *SetPreviewsRequest) GetSettings() []byte {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *SetPreviewsRequest) GetSet() map[string]string {
+	if x != nil {
+		return x.Set
+	}
+	return nil
+}
+
+func (x *SetPreviewsRequest) GetUnset() []string {
+	if x != nil {
+		return x.Unset
+	}
+	return nil
+}
+
+func (x *SetPreviewsRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 // DomainsRequest names host names of an app.
 type DomainsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -610,7 +883,7 @@ type DomainsRequest struct {
 
 func (x *DomainsRequest) Reset() {
 	*x = DomainsRequest{}
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +895,7 @@ func (x *DomainsRequest) String() string {
 func (*DomainsRequest) ProtoMessage() {}
 
 func (x *DomainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +908,7 @@ func (x *DomainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainsRequest.ProtoReflect.Descriptor instead.
 func (*DomainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{12}
+	return file_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DomainsRequest) GetApp() string {
@@ -678,7 +951,7 @@ type MoveDomainRequest struct {
 
 func (x *MoveDomainRequest) Reset() {
 	*x = MoveDomainRequest{}
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +963,7 @@ func (x *MoveDomainRequest) String() string {
 func (*MoveDomainRequest) ProtoMessage() {}
 
 func (x *MoveDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +976,7 @@ func (x *MoveDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDomainRequest.ProtoReflect.Descriptor instead.
 func (*MoveDomainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{13}
+	return file_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MoveDomainRequest) GetApp() string {
@@ -741,7 +1014,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -753,7 +1026,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -766,7 +1039,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{14}
+	return file_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MoveResourceRequest) GetApp() string {
@@ -817,7 +1090,7 @@ type ObjectRequest struct {
 
 func (x *ObjectRequest) Reset() {
 	*x = ObjectRequest{}
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -829,7 +1102,7 @@ func (x *ObjectRequest) String() string {
 func (*ObjectRequest) ProtoMessage() {}
 
 func (x *ObjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -842,7 +1115,7 @@ func (x *ObjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectRequest.ProtoReflect.Descriptor instead.
 func (*ObjectRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{15}
+	return file_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ObjectRequest) GetApp() string {
@@ -887,7 +1160,7 @@ type PointRequest struct {
 
 func (x *PointRequest) Reset() {
 	*x = PointRequest{}
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +1172,7 @@ func (x *PointRequest) String() string {
 func (*PointRequest) ProtoMessage() {}
 
 func (x *PointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +1185,7 @@ func (x *PointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PointRequest.ProtoReflect.Descriptor instead.
 func (*PointRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{16}
+	return file_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PointRequest) GetApp() string {
@@ -964,7 +1237,7 @@ type AppBackupRequest struct {
 
 func (x *AppBackupRequest) Reset() {
 	*x = AppBackupRequest{}
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1249,7 @@ func (x *AppBackupRequest) String() string {
 func (*AppBackupRequest) ProtoMessage() {}
 
 func (x *AppBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1262,7 @@ func (x *AppBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppBackupRequest.ProtoReflect.Descriptor instead.
 func (*AppBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{17}
+	return file_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AppBackupRequest) GetApp() string {
@@ -1040,7 +1313,7 @@ type RestoreBackupRequest struct {
 
 func (x *RestoreBackupRequest) Reset() {
 	*x = RestoreBackupRequest{}
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1325,7 @@ func (x *RestoreBackupRequest) String() string {
 func (*RestoreBackupRequest) ProtoMessage() {}
 
 func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1065,7 +1338,7 @@ func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackupRequest.ProtoReflect.Descriptor instead.
 func (*RestoreBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{18}
+	return file_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RestoreBackupRequest) GetApp() string {
@@ -1111,7 +1384,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1396,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1409,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{19}
+	return file_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *VolumeRequest) GetApp() string {
@@ -1196,7 +1469,7 @@ type RestoreVolumeRequest struct {
 
 func (x *RestoreVolumeRequest) Reset() {
 	*x = RestoreVolumeRequest{}
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1208,7 +1481,7 @@ func (x *RestoreVolumeRequest) String() string {
 func (*RestoreVolumeRequest) ProtoMessage() {}
 
 func (x *RestoreVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1221,7 +1494,7 @@ func (x *RestoreVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RestoreVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{20}
+	return file_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RestoreVolumeRequest) GetApp() string {
@@ -1280,7 +1553,7 @@ type UpgradeResourceRequest struct {
 
 func (x *UpgradeResourceRequest) Reset() {
 	*x = UpgradeResourceRequest{}
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1565,7 @@ func (x *UpgradeResourceRequest) String() string {
 func (*UpgradeResourceRequest) ProtoMessage() {}
 
 func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1578,7 @@ func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResourceRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeResourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{21}
+	return file_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UpgradeResourceRequest) GetApp() string {
@@ -1356,7 +1629,7 @@ type ChangePasswordRequest struct {
 
 func (x *ChangePasswordRequest) Reset() {
 	*x = ChangePasswordRequest{}
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1368,7 +1641,7 @@ func (x *ChangePasswordRequest) String() string {
 func (*ChangePasswordRequest) ProtoMessage() {}
 
 func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1381,7 +1654,7 @@ func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePasswordRequest.ProtoReflect.Descriptor instead.
 func (*ChangePasswordRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{22}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ChangePasswordRequest) GetApp() string {
@@ -1420,7 +1693,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1432,7 +1705,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1445,7 +1718,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{23}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -1463,7 +1736,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1748,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1761,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{24}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -1542,7 +1815,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1827,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1840,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{25}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -1589,7 +1862,7 @@ type SetRecoveryKeyRequest struct {
 
 func (x *SetRecoveryKeyRequest) Reset() {
 	*x = SetRecoveryKeyRequest{}
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1874,7 @@ func (x *SetRecoveryKeyRequest) String() string {
 func (*SetRecoveryKeyRequest) ProtoMessage() {}
 
 func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1887,7 @@ func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecoveryKeyRequest.ProtoReflect.Descriptor instead.
 func (*SetRecoveryKeyRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SetRecoveryKeyRequest) GetRecipient() string {
@@ -1646,7 +1919,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1931,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1944,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 type PutAWSRequest struct {
@@ -1685,7 +1958,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1697,7 +1970,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1710,7 +1983,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -1743,7 +2016,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1755,7 +2028,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1768,7 +2041,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -1789,7 +2062,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1801,7 +2074,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1814,7 +2087,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -1850,7 +2123,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1862,7 +2135,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1875,7 +2148,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -1917,7 +2190,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1929,7 +2202,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1942,7 +2215,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -1981,7 +2254,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2266,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2279,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -2065,7 +2338,7 @@ type CloseNetworkRequest struct {
 
 func (x *CloseNetworkRequest) Reset() {
 	*x = CloseNetworkRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2077,7 +2350,7 @@ func (x *CloseNetworkRequest) String() string {
 func (*CloseNetworkRequest) ProtoMessage() {}
 
 func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2090,7 +2363,7 @@ func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseNetworkRequest.ProtoReflect.Descriptor instead.
 func (*CloseNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CloseNetworkRequest) GetApp() string {
@@ -2139,7 +2412,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2424,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2437,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -2202,7 +2475,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2214,7 +2487,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2227,7 +2500,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -2275,7 +2548,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2287,7 +2560,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2300,7 +2573,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -2326,7 +2599,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2338,7 +2611,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2351,7 +2624,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -2371,7 +2644,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2656,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2669,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -2423,7 +2696,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2708,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2721,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -2481,7 +2754,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2766,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2779,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -2574,7 +2847,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2586,7 +2859,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2599,7 +2872,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -2620,7 +2893,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2905,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2918,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -2680,7 +2953,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2692,7 +2965,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2705,7 +2978,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -2741,7 +3014,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2753,7 +3026,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2766,7 +3039,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -2807,7 +3080,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +3092,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +3105,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -2870,7 +3143,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2882,7 +3155,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2895,7 +3168,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -2971,7 +3244,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2983,7 +3256,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2996,7 +3269,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -3073,7 +3346,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3358,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3371,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -3141,7 +3414,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3153,7 +3426,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3166,7 +3439,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -3272,7 +3545,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3284,7 +3557,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3297,7 +3570,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -3323,7 +3596,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3608,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3621,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -3366,7 +3639,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3378,7 +3651,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3391,7 +3664,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 type ListRisksRequest struct {
@@ -3402,7 +3675,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3414,7 +3687,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3427,7 +3700,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 type NodeRequest struct {
@@ -3440,7 +3713,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3452,7 +3725,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3465,7 +3738,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -3498,7 +3771,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3510,7 +3783,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3523,7 +3796,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -3583,7 +3856,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3595,7 +3868,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3608,7 +3881,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 type SetEncryptionRequest struct {
@@ -3621,7 +3894,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +3906,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +3919,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -3671,7 +3944,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3683,7 +3956,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3696,7 +3969,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 type FinishUpgradeRequest struct {
@@ -3708,7 +3981,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3720,7 +3993,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3733,7 +4006,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -3753,7 +4026,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +4038,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +4051,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -3803,7 +4076,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +4088,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +4101,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 type RotateAuthorityRequest struct {
@@ -3843,7 +4116,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3855,7 +4128,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3868,7 +4141,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -3894,7 +4167,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3906,7 +4179,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3919,7 +4192,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -3938,7 +4211,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3950,7 +4223,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3963,7 +4236,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -3981,7 +4254,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4266,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4279,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 type PushImageRequest struct {
@@ -4021,7 +4294,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4033,7 +4306,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4046,7 +4319,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -4071,7 +4344,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4083,7 +4356,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4096,7 +4369,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 type PutCertificateRequest struct {
@@ -4110,7 +4383,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4122,7 +4395,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4135,7 +4408,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -4169,7 +4442,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4454,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +4467,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -4223,7 +4496,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4235,7 +4508,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4248,7 +4521,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -4287,7 +4560,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4299,7 +4572,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4312,7 +4585,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -4326,7 +4599,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4338,7 +4611,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4351,7 +4624,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -4384,7 +4657,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4396,7 +4669,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4409,7 +4682,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -4427,7 +4700,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4439,7 +4712,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4452,7 +4725,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 type PutDNSProviderRequest struct {
@@ -4470,7 +4743,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4482,7 +4755,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4495,7 +4768,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -4543,7 +4816,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4555,7 +4828,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4568,7 +4841,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -4593,7 +4866,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4605,7 +4878,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4618,7 +4891,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 type PutAddressRequest struct {
@@ -4634,7 +4907,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4646,7 +4919,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4659,7 +4932,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -4707,7 +4980,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4719,7 +4992,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4732,7 +5005,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -4757,7 +5030,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4769,7 +5042,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4782,7 +5055,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 type PutDrainRequest struct {
@@ -4798,7 +5071,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4810,7 +5083,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4823,7 +5096,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -4871,7 +5144,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4883,7 +5156,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4896,7 +5169,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -4926,7 +5199,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4938,7 +5211,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4951,7 +5224,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -5000,7 +5273,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5012,7 +5285,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5025,7 +5298,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -5061,7 +5334,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5073,7 +5346,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5086,7 +5359,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -5127,7 +5400,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5139,7 +5412,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5152,7 +5425,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -5177,7 +5450,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5189,7 +5462,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5202,7 +5475,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 type PutRegistryRequest struct {
@@ -5217,7 +5490,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5229,7 +5502,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5242,7 +5515,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -5283,7 +5556,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5295,7 +5568,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5581,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -5333,7 +5606,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5345,7 +5618,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5358,7 +5631,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 type CreateTokenRequest struct {
@@ -5375,7 +5648,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5387,7 +5660,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5400,7 +5673,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -5455,7 +5728,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5467,7 +5740,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5480,7 +5753,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -5507,7 +5780,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5519,7 +5792,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5532,7 +5805,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -5559,7 +5832,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5571,7 +5844,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5584,7 +5857,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -5609,7 +5882,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5621,7 +5894,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5634,7 +5907,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 type PutLoginProviderRequest struct {
@@ -5648,7 +5921,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +5933,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +5946,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -5706,7 +5979,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5718,7 +5991,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5731,7 +6004,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -5751,7 +6024,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +6036,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +6049,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -5803,7 +6076,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5815,7 +6088,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5828,7 +6101,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -5853,7 +6126,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5865,7 +6138,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5878,7 +6151,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 type BeginLoginRequest struct {
@@ -5891,7 +6164,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5903,7 +6176,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5916,7 +6189,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -5942,7 +6215,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5954,7 +6227,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5967,7 +6240,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -5988,7 +6261,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6000,7 +6273,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6013,7 +6286,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -6047,7 +6320,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6059,7 +6332,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6072,7 +6345,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -6098,7 +6371,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6110,7 +6383,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6123,7 +6396,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -6142,7 +6415,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6427,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6440,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -6186,7 +6459,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6198,7 +6471,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6211,7 +6484,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -6229,7 +6502,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6241,7 +6514,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6254,7 +6527,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 type OpenConsoleRequest struct {
@@ -6265,7 +6538,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6277,7 +6550,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6290,7 +6563,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 type SignInRequest struct {
@@ -6301,7 +6574,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6313,7 +6586,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6326,7 +6599,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 type SignOutRequest struct {
@@ -6337,7 +6610,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6349,7 +6622,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6362,7 +6635,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 type PassReply struct {
@@ -6375,7 +6648,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6387,7 +6660,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6400,7 +6673,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -6425,7 +6698,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6437,7 +6710,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6450,7 +6723,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 type PutPoolRequest struct {
@@ -6463,7 +6736,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6475,7 +6748,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6488,7 +6761,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -6517,7 +6790,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6529,7 +6802,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6542,7 +6815,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -6594,7 +6867,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6606,7 +6879,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6619,7 +6892,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -6737,7 +7010,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6749,7 +7022,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6762,7 +7035,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -6981,7 +7254,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6993,7 +7266,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7006,7 +7279,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Open) GetKind() string {
@@ -7131,7 +7404,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7143,7 +7416,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7156,7 +7429,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -7182,7 +7455,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7194,7 +7467,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7207,7 +7480,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -7227,7 +7500,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7239,7 +7512,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7252,7 +7525,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Failure) GetCode() string {
@@ -7307,7 +7580,36 @@ const file_control_proto_rawDesc = "" +
 	"request_id\x18\x02 \x01(\tR\trequestId\"8\n" +
 	"\x0eMetricsRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x14\n" +
-	"\x05query\x18\x02 \x01(\fR\x05query\"q\n" +
+	"\x05query\x18\x02 \x01(\fR\x05query\"c\n" +
+	"\x0eGitHostRequest\x12\x12\n" +
+	"\x04host\x18\x01 \x01(\fR\x04host\x12\x1e\n" +
+	"\n" +
+	"credential\x18\x02 \x01(\tR\n" +
+	"credential\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"`\n" +
+	"\x11ConnectGitRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
+	"\bsettings\x18\x02 \x01(\fR\bsettings\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"\x84\x01\n" +
+	"\rGitRunRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
+	"\x06branch\x18\x02 \x01(\tR\x06branch\x12\x12\n" +
+	"\x04pull\x18\x03 \x01(\x05R\x04pull\x12\x16\n" +
+	"\x06commit\x18\x04 \x01(\tR\x06commit\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"\xea\x01\n" +
+	"\x12SetPreviewsRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
+	"\bsettings\x18\x02 \x01(\fR\bsettings\x129\n" +
+	"\x03set\x18\x03 \x03(\v2'.slipway.v1.SetPreviewsRequest.SetEntryR\x03set\x12\x14\n" +
+	"\x05unset\x18\x04 \x03(\tR\x05unset\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\x1a6\n" +
+	"\bSetEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"q\n" +
 	"\x0eDomainsRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x14\n" +
 	"\x05hosts\x18\x02 \x03(\tR\x05hosts\x12\x18\n" +
@@ -7835,7 +8137,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\xa2Y\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xde]\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -7937,7 +8239,18 @@ const file_control_proto_rawDesc = "" +
 	"\vCheckBucket\x12!.slipway.v1.GetBackupStoreRequest\x1a\x14.slipway.v1.Document\x129\n" +
 	"\x06GetAWS\x12\x19.slipway.v1.GetAWSRequest\x1a\x14.slipway.v1.Document\x129\n" +
 	"\x06PutAWS\x12\x19.slipway.v1.PutAWSRequest\x1a\x14.slipway.v1.Document\x12<\n" +
-	"\tRemoveAWS\x12\x1c.slipway.v1.RemoveAWSRequest\x1a\x11.slipway.v1.Empty\x12;\n" +
+	"\tRemoveAWS\x12\x1c.slipway.v1.RemoveAWSRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
+	"\fListGitHosts\x12\x1a.slipway.v1.GetRackRequest\x1a\x15.slipway.v1.Documents\x12>\n" +
+	"\n" +
+	"PutGitHost\x12\x1a.slipway.v1.GitHostRequest\x1a\x14.slipway.v1.Document\x12>\n" +
+	"\rRemoveGitHost\x12\x1a.slipway.v1.GitHostRequest\x1a\x11.slipway.v1.Empty\x128\n" +
+	"\aListGit\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12A\n" +
+	"\n" +
+	"ConnectGit\x12\x1d.slipway.v1.ConnectGitRequest\x1a\x14.slipway.v1.Document\x12:\n" +
+	"\rDisconnectGit\x12\x16.slipway.v1.AppRequest\x1a\x11.slipway.v1.Empty\x12<\n" +
+	"\tDeployGit\x12\x19.slipway.v1.GitRunRequest\x1a\x14.slipway.v1.Document\x12@\n" +
+	"\vSetPreviews\x12\x1e.slipway.v1.SetPreviewsRequest\x1a\x11.slipway.v1.Empty\x12>\n" +
+	"\x0eApprovePreview\x12\x19.slipway.v1.GitRunRequest\x1a\x11.slipway.v1.Empty\x12;\n" +
 	"\n" +
 	"ListTimers\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12=\n" +
 	"\bSetTimer\x12\x1b.slipway.v1.SetTimerRequest\x1a\x14.slipway.v1.Document\x12<\n" +
@@ -8042,7 +8355,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 129)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 134)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -8056,485 +8369,509 @@ var file_control_proto_goTypes = []any{
 	(*PutTeamRequest)(nil),                    // 9: slipway.v1.PutTeamRequest
 	(*TeamRequest)(nil),                       // 10: slipway.v1.TeamRequest
 	(*MetricsRequest)(nil),                    // 11: slipway.v1.MetricsRequest
-	(*DomainsRequest)(nil),                    // 12: slipway.v1.DomainsRequest
-	(*MoveDomainRequest)(nil),                 // 13: slipway.v1.MoveDomainRequest
-	(*MoveResourceRequest)(nil),               // 14: slipway.v1.MoveResourceRequest
-	(*ObjectRequest)(nil),                     // 15: slipway.v1.ObjectRequest
-	(*PointRequest)(nil),                      // 16: slipway.v1.PointRequest
-	(*AppBackupRequest)(nil),                  // 17: slipway.v1.AppBackupRequest
-	(*RestoreBackupRequest)(nil),              // 18: slipway.v1.RestoreBackupRequest
-	(*VolumeRequest)(nil),                     // 19: slipway.v1.VolumeRequest
-	(*RestoreVolumeRequest)(nil),              // 20: slipway.v1.RestoreVolumeRequest
-	(*UpgradeResourceRequest)(nil),            // 21: slipway.v1.UpgradeResourceRequest
-	(*ChangePasswordRequest)(nil),             // 22: slipway.v1.ChangePasswordRequest
-	(*GetBackupStoreRequest)(nil),             // 23: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 24: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 25: slipway.v1.RemoveBackupStoreRequest
-	(*SetRecoveryKeyRequest)(nil),             // 26: slipway.v1.SetRecoveryKeyRequest
-	(*GetAWSRequest)(nil),                     // 27: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 28: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 29: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 30: slipway.v1.ServiceRequest
-	(*SetTimerRequest)(nil),                   // 31: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 32: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 33: slipway.v1.CloneAppRequest
-	(*CloseNetworkRequest)(nil),               // 34: slipway.v1.CloseNetworkRequest
-	(*ExpireAppRequest)(nil),                  // 35: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 36: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 37: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 38: slipway.v1.HasSourceReply
-	(*UploadSourceRequest)(nil),               // 39: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 40: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 41: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 42: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 43: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 44: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 45: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 46: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 47: slipway.v1.SetEnvRequest
-	(*ScaleRequest)(nil),                      // 48: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 49: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 50: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 51: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 52: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 53: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 54: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 55: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 56: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 57: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 58: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 59: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 60: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 61: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 62: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 63: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 64: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 65: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 66: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 67: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 68: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 69: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 70: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 71: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 72: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 73: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 74: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 75: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 76: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 77: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 78: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 79: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 80: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 81: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 82: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 83: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 84: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 85: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 86: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 87: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 88: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 89: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 90: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 91: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 92: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 93: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 94: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 95: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 96: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 97: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 98: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 99: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 100: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 101: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 102: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 103: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 104: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 105: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 106: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 107: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 108: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 109: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 110: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 111: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 112: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 113: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 114: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 115: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 116: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 117: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 118: slipway.v1.Frame
-	(*Open)(nil),                              // 119: slipway.v1.Open
-	(*Resize)(nil),                            // 120: slipway.v1.Resize
-	(*Exit)(nil),                              // 121: slipway.v1.Exit
-	(*Failure)(nil),                           // 122: slipway.v1.Failure
-	nil,                                       // 123: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 124: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 125: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 126: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 127: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 128: slipway.v1.RunRequest.EnvEntry
+	(*GitHostRequest)(nil),                    // 12: slipway.v1.GitHostRequest
+	(*ConnectGitRequest)(nil),                 // 13: slipway.v1.ConnectGitRequest
+	(*GitRunRequest)(nil),                     // 14: slipway.v1.GitRunRequest
+	(*SetPreviewsRequest)(nil),                // 15: slipway.v1.SetPreviewsRequest
+	(*DomainsRequest)(nil),                    // 16: slipway.v1.DomainsRequest
+	(*MoveDomainRequest)(nil),                 // 17: slipway.v1.MoveDomainRequest
+	(*MoveResourceRequest)(nil),               // 18: slipway.v1.MoveResourceRequest
+	(*ObjectRequest)(nil),                     // 19: slipway.v1.ObjectRequest
+	(*PointRequest)(nil),                      // 20: slipway.v1.PointRequest
+	(*AppBackupRequest)(nil),                  // 21: slipway.v1.AppBackupRequest
+	(*RestoreBackupRequest)(nil),              // 22: slipway.v1.RestoreBackupRequest
+	(*VolumeRequest)(nil),                     // 23: slipway.v1.VolumeRequest
+	(*RestoreVolumeRequest)(nil),              // 24: slipway.v1.RestoreVolumeRequest
+	(*UpgradeResourceRequest)(nil),            // 25: slipway.v1.UpgradeResourceRequest
+	(*ChangePasswordRequest)(nil),             // 26: slipway.v1.ChangePasswordRequest
+	(*GetBackupStoreRequest)(nil),             // 27: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 28: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 29: slipway.v1.RemoveBackupStoreRequest
+	(*SetRecoveryKeyRequest)(nil),             // 30: slipway.v1.SetRecoveryKeyRequest
+	(*GetAWSRequest)(nil),                     // 31: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 32: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 33: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 34: slipway.v1.ServiceRequest
+	(*SetTimerRequest)(nil),                   // 35: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 36: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 37: slipway.v1.CloneAppRequest
+	(*CloseNetworkRequest)(nil),               // 38: slipway.v1.CloseNetworkRequest
+	(*ExpireAppRequest)(nil),                  // 39: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 40: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 41: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 42: slipway.v1.HasSourceReply
+	(*UploadSourceRequest)(nil),               // 43: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 44: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 45: slipway.v1.CreateBuildRequest
+	(*BuildChunk)(nil),                        // 46: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 47: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 48: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 49: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 50: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 51: slipway.v1.SetEnvRequest
+	(*ScaleRequest)(nil),                      // 52: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 53: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 54: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 55: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 56: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 57: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 58: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 59: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 60: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 61: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 62: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 63: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 64: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 65: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 66: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 67: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 68: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 69: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 70: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 71: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 72: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 73: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 74: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 75: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 76: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 77: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 78: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 79: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 80: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 81: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 82: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 83: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 84: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 85: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 86: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 87: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 88: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 89: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 90: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 91: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 92: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 93: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 94: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 95: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 96: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 97: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 98: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 99: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 100: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 101: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 102: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 103: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 104: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 105: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 106: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 107: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 108: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 109: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 110: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 111: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 112: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 113: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 114: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 115: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 116: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 117: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 118: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 119: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 120: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 121: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 122: slipway.v1.Frame
+	(*Open)(nil),                              // 123: slipway.v1.Open
+	(*Resize)(nil),                            // 124: slipway.v1.Resize
+	(*Exit)(nil),                              // 125: slipway.v1.Exit
+	(*Failure)(nil),                           // 126: slipway.v1.Failure
+	nil,                                       // 127: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 128: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 129: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 130: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 131: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 132: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 133: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	123, // 0: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	124, // 1: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	51,  // 2: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	52,  // 3: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	125, // 4: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	126, // 5: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	127, // 6: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	102, // 7: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	128, // 8: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	119, // 9: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	120, // 10: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	121, // 11: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	122, // 12: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
-	3,   // 13: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
-	7,   // 14: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
-	5,   // 15: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
-	6,   // 16: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
-	7,   // 17: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
-	7,   // 18: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
-	7,   // 19: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	32,  // 20: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	7,   // 21: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
-	8,   // 22: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
-	9,   // 23: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
-	10,  // 24: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
-	33,  // 25: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	35,  // 26: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	7,   // 27: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	34,  // 28: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	36,  // 29: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	30,  // 30: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	7,   // 31: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 32: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 33: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	7,   // 34: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	19,  // 35: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 36: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 37: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 38: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	19,  // 39: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	20,  // 40: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
-	19,  // 41: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	7,   // 42: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	17,  // 43: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	17,  // 44: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	17,  // 45: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	21,  // 46: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	22,  // 47: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	6,   // 48: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 49: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 50: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 51: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	13,  // 52: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	12,  // 53: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	12,  // 54: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	12,  // 55: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	7,   // 56: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	11,  // 57: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	37,  // 58: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	39,  // 59: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	41,  // 60: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 61: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	15,  // 62: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	15,  // 63: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	43,  // 64: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	44,  // 65: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 66: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	15,  // 67: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	45,  // 68: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	15,  // 69: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	47,  // 70: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	15,  // 71: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	15,  // 72: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	15,  // 73: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 74: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	15,  // 75: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	15,  // 76: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 77: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	48,  // 78: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	30,  // 79: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 80: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	15,  // 81: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	14,  // 82: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 83: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	15,  // 84: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	15,  // 85: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	15,  // 86: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	15,  // 87: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	18,  // 88: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	18,  // 89: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	18,  // 90: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	15,  // 91: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	15,  // 92: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	16,  // 93: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	16,  // 94: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	23,  // 95: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	24,  // 96: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	25,  // 97: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	26,  // 98: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	23,  // 99: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	27,  // 100: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	28,  // 101: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	29,  // 102: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	7,   // 103: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	31,  // 104: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	15,  // 105: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	116, // 106: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	15,  // 107: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	15,  // 108: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	117, // 109: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	118, // 110: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	15,  // 111: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	30,  // 112: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	49,  // 113: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	50,  // 114: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	54,  // 115: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	53,  // 116: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 117: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	55,  // 118: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	55,  // 119: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	56,  // 120: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	55,  // 121: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	114, // 122: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	115, // 123: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	57,  // 124: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	61,  // 125: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	59,  // 126: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	60,  // 127: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 128: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	58,  // 129: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	62,  // 130: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	63,  // 131: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	64,  // 132: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	66,  // 133: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	67,  // 134: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	88,  // 135: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	89,  // 136: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	90,  // 137: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	68,  // 138: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	69,  // 139: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	70,  // 140: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	70,  // 141: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	71,  // 142: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	72,  // 143: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	73,  // 144: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	74,  // 145: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	75,  // 146: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	76,  // 147: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	77,  // 148: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	78,  // 149: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	79,  // 150: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	80,  // 151: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	81,  // 152: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	82,  // 153: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	83,  // 154: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	83,  // 155: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 156: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	84,  // 157: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	85,  // 158: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	85,  // 159: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	86,  // 160: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	87,  // 161: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	91,  // 162: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	92,  // 163: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	94,  // 164: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	95,  // 165: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	96,  // 166: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	97,  // 167: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	98,  // 168: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	99,  // 169: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	100, // 170: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	100, // 171: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	100, // 172: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	101, // 173: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	102, // 174: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	104, // 175: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	106, // 176: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	107, // 177: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	107, // 178: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	108, // 179: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	109, // 180: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	110, // 181: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	111, // 182: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	112, // 183: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 184: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 185: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 186: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 187: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 188: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 189: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 190: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 191: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 192: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 193: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 194: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 195: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 196: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 197: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 198: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 199: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 200: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 201: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 202: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 203: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 204: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 205: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 206: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 207: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 208: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 209: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 210: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 211: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 212: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 213: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 214: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 215: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 216: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 217: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 218: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	2,   // 219: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 220: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 221: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 222: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 223: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 224: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 225: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 226: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 227: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 228: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	38,  // 229: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	40,  // 230: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 231: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 232: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 233: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	42,  // 234: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 235: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	118, // 236: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 237: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 238: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 239: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	46,  // 240: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 241: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 242: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 243: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 244: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 245: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 246: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 247: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 248: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 249: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 250: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 251: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 252: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 253: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 254: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 255: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 256: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 257: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	42,  // 258: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 259: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 260: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 261: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 262: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 263: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 264: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 265: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 266: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 267: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 268: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 269: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 270: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 273: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 274: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 275: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 276: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 277: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 278: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 279: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 280: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	118, // 281: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 282: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 283: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 284: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 285: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 286: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 287: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 288: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 289: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 290: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 291: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 292: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 293: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 294: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 295: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 296: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 297: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 298: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 299: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 300: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 301: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 302: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	65,  // 303: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 304: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 305: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 306: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 307: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 308: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 309: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 310: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 311: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 312: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 313: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 314: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 315: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 316: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 317: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 318: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 319: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 320: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 321: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 322: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 323: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 324: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 325: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 326: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 327: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 328: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 329: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 330: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 331: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 332: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 333: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	93,  // 334: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 335: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	93,  // 336: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 337: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 338: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 339: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 340: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 341: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 342: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 343: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 344: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	103, // 345: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	105, // 346: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 347: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 348: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 349: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	105, // 350: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 351: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	113, // 352: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	113, // 353: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 354: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	184, // [184:355] is the sub-list for method output_type
-	13,  // [13:184] is the sub-list for method input_type
-	13,  // [13:13] is the sub-list for extension type_name
-	13,  // [13:13] is the sub-list for extension extendee
-	0,   // [0:13] is the sub-list for field type_name
+	127, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	128, // 1: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	129, // 2: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	55,  // 3: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	56,  // 4: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	130, // 5: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	131, // 6: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	132, // 7: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	106, // 8: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	133, // 9: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	123, // 10: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	124, // 11: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	125, // 12: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	126, // 13: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	3,   // 14: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
+	7,   // 15: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
+	5,   // 16: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
+	6,   // 17: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
+	7,   // 18: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
+	7,   // 19: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
+	7,   // 20: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
+	36,  // 21: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	7,   // 22: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
+	8,   // 23: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
+	9,   // 24: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
+	10,  // 25: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
+	37,  // 26: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	39,  // 27: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	7,   // 28: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
+	38,  // 29: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	40,  // 30: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	34,  // 31: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	7,   // 32: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 33: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 34: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	7,   // 35: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	23,  // 36: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 37: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 38: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 39: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 40: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	24,  // 41: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
+	23,  // 42: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	7,   // 43: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	21,  // 44: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	21,  // 45: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	21,  // 46: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
+	25,  // 47: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	26,  // 48: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	6,   // 49: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 50: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 51: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 52: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	17,  // 53: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	16,  // 54: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 55: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 56: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	7,   // 57: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	11,  // 58: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	41,  // 59: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	43,  // 60: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	45,  // 61: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 62: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	19,  // 63: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	19,  // 64: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	47,  // 65: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	48,  // 66: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 67: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	19,  // 68: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	49,  // 69: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	19,  // 70: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	51,  // 71: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	19,  // 72: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	19,  // 73: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	19,  // 74: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 75: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	19,  // 76: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	19,  // 77: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 78: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	52,  // 79: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	34,  // 80: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 81: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	19,  // 82: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	18,  // 83: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 84: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	19,  // 85: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 86: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 87: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 88: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	22,  // 89: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 90: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 91: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	19,  // 92: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	19,  // 93: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	20,  // 94: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	20,  // 95: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	27,  // 96: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	28,  // 97: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	29,  // 98: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	30,  // 99: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	27,  // 100: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	31,  // 101: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	32,  // 102: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	33,  // 103: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 104: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	12,  // 105: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	12,  // 106: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	7,   // 107: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	13,  // 108: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	7,   // 109: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	14,  // 110: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	15,  // 111: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	14,  // 112: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	7,   // 113: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	35,  // 114: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	19,  // 115: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	120, // 116: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	19,  // 117: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	19,  // 118: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	121, // 119: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	122, // 120: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	19,  // 121: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	34,  // 122: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	53,  // 123: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	54,  // 124: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	58,  // 125: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	57,  // 126: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 127: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	59,  // 128: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	59,  // 129: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	60,  // 130: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	59,  // 131: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	118, // 132: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	119, // 133: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	61,  // 134: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	65,  // 135: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	63,  // 136: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	64,  // 137: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 138: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	62,  // 139: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	66,  // 140: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	67,  // 141: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	68,  // 142: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	70,  // 143: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	71,  // 144: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	92,  // 145: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	93,  // 146: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	94,  // 147: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	72,  // 148: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	73,  // 149: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	74,  // 150: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	74,  // 151: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	75,  // 152: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	76,  // 153: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	77,  // 154: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	78,  // 155: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	79,  // 156: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	80,  // 157: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	81,  // 158: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	82,  // 159: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	83,  // 160: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	84,  // 161: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	85,  // 162: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	86,  // 163: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	87,  // 164: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	87,  // 165: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	7,   // 166: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	88,  // 167: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	89,  // 168: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	89,  // 169: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	90,  // 170: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	91,  // 171: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	95,  // 172: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	96,  // 173: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	98,  // 174: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	99,  // 175: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	100, // 176: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	101, // 177: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	102, // 178: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	103, // 179: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	104, // 180: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	104, // 181: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	104, // 182: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	105, // 183: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	106, // 184: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	108, // 185: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	110, // 186: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	111, // 187: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	111, // 188: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	112, // 189: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	113, // 190: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	114, // 191: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	115, // 192: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	116, // 193: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 194: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 195: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 196: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 197: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 198: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 199: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 200: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 201: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 202: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 203: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 204: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 205: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 206: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 207: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 208: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 209: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 210: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 211: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 212: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 213: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 214: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 215: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 216: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 217: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 218: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 219: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 220: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 221: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 222: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 223: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 224: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 225: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 226: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 227: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 228: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	2,   // 229: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 230: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 231: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 232: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 233: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 234: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 235: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 236: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 237: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 238: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	42,  // 239: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	44,  // 240: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 241: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 242: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 243: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	46,  // 244: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 245: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	122, // 246: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 247: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 248: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 249: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	50,  // 250: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 251: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 252: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 253: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 254: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 255: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 256: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 257: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 258: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 259: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 260: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 261: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 262: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 263: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 264: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 265: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 266: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 267: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	46,  // 268: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 269: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 270: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 272: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 273: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 274: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 275: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 276: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 277: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 278: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 279: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 280: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 281: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 282: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 283: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 284: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	1,   // 285: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 286: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 287: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 288: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 289: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 290: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 291: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 292: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	2,   // 293: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 294: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 295: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 296: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 297: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 298: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 299: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	122, // 300: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 301: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 302: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 303: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 304: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 305: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 306: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 307: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 308: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 309: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 310: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 311: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 312: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 313: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 314: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 315: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 316: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 317: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 318: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 319: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 320: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 321: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	69,  // 322: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 323: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 324: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 325: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 326: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 327: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 328: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 329: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 330: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 331: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 332: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 333: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 334: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 335: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 336: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 337: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 338: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 339: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 340: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 341: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 342: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 343: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 344: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 345: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 346: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 347: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 348: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 349: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 350: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 351: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 352: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	97,  // 353: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 354: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	97,  // 355: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 356: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 357: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 358: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 359: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 360: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 361: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 362: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 363: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	107, // 364: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	109, // 365: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 366: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 367: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 368: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	109, // 369: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 370: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	117, // 371: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	117, // 372: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 373: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	194, // [194:374] is the sub-list for method output_type
+	14,  // [14:194] is the sub-list for method input_type
+	14,  // [14:14] is the sub-list for extension type_name
+	14,  // [14:14] is the sub-list for extension extendee
+	0,   // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_control_proto_init() }
@@ -8542,16 +8879,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[48].OneofWrappers = []any{}
-	file_control_proto_msgTypes[50].OneofWrappers = []any{
+	file_control_proto_msgTypes[52].OneofWrappers = []any{}
+	file_control_proto_msgTypes[54].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[56].OneofWrappers = []any{}
-	file_control_proto_msgTypes[118].OneofWrappers = []any{
+	file_control_proto_msgTypes[60].OneofWrappers = []any{}
+	file_control_proto_msgTypes[122].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -8571,7 +8908,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   129,
+			NumMessages:   134,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

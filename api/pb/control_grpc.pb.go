@@ -115,6 +115,15 @@ const (
 	Control_GetAWS_FullMethodName                     = "/slipway.v1.Control/GetAWS"
 	Control_PutAWS_FullMethodName                     = "/slipway.v1.Control/PutAWS"
 	Control_RemoveAWS_FullMethodName                  = "/slipway.v1.Control/RemoveAWS"
+	Control_ListGitHosts_FullMethodName               = "/slipway.v1.Control/ListGitHosts"
+	Control_PutGitHost_FullMethodName                 = "/slipway.v1.Control/PutGitHost"
+	Control_RemoveGitHost_FullMethodName              = "/slipway.v1.Control/RemoveGitHost"
+	Control_ListGit_FullMethodName                    = "/slipway.v1.Control/ListGit"
+	Control_ConnectGit_FullMethodName                 = "/slipway.v1.Control/ConnectGit"
+	Control_DisconnectGit_FullMethodName              = "/slipway.v1.Control/DisconnectGit"
+	Control_DeployGit_FullMethodName                  = "/slipway.v1.Control/DeployGit"
+	Control_SetPreviews_FullMethodName                = "/slipway.v1.Control/SetPreviews"
+	Control_ApprovePreview_FullMethodName             = "/slipway.v1.Control/ApprovePreview"
 	Control_ListTimers_FullMethodName                 = "/slipway.v1.Control/ListTimers"
 	Control_SetTimer_FullMethodName                   = "/slipway.v1.Control/SetTimer"
 	Control_RunTimer_FullMethodName                   = "/slipway.v1.Control/RunTimer"
@@ -309,6 +318,16 @@ type ControlClient interface {
 	GetAWS(ctx context.Context, in *GetAWSRequest, opts ...grpc.CallOption) (*Document, error)
 	PutAWS(ctx context.Context, in *PutAWSRequest, opts ...grpc.CallOption) (*Document, error)
 	RemoveAWS(ctx context.Context, in *RemoveAWSRequest, opts ...grpc.CallOption) (*Empty, error)
+	// Git hosts, the apps that follow their repositories, and previews. Tokens and keys are never shown.
+	ListGitHosts(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Documents, error)
+	PutGitHost(ctx context.Context, in *GitHostRequest, opts ...grpc.CallOption) (*Document, error)
+	RemoveGitHost(ctx context.Context, in *GitHostRequest, opts ...grpc.CallOption) (*Empty, error)
+	ListGit(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
+	ConnectGit(ctx context.Context, in *ConnectGitRequest, opts ...grpc.CallOption) (*Document, error)
+	DisconnectGit(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Empty, error)
+	DeployGit(ctx context.Context, in *GitRunRequest, opts ...grpc.CallOption) (*Document, error)
+	SetPreviews(ctx context.Context, in *SetPreviewsRequest, opts ...grpc.CallOption) (*Empty, error)
+	ApprovePreview(ctx context.Context, in *GitRunRequest, opts ...grpc.CallOption) (*Empty, error)
 	// Timers.
 	ListTimers(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	SetTimer(ctx context.Context, in *SetTimerRequest, opts ...grpc.CallOption) (*Document, error)
@@ -1392,6 +1411,96 @@ func (c *controlClient) RemoveAWS(ctx context.Context, in *RemoveAWSRequest, opt
 	return out, nil
 }
 
+func (c *controlClient) ListGitHosts(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListGitHosts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PutGitHost(ctx context.Context, in *GitHostRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PutGitHost_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RemoveGitHost(ctx context.Context, in *GitHostRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_RemoveGitHost_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListGit(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListGit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ConnectGit(ctx context.Context, in *ConnectGitRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ConnectGit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) DisconnectGit(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_DisconnectGit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) DeployGit(ctx context.Context, in *GitRunRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_DeployGit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) SetPreviews(ctx context.Context, in *SetPreviewsRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_SetPreviews_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ApprovePreview(ctx context.Context, in *GitRunRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_ApprovePreview_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) ListTimers(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
@@ -2328,6 +2437,16 @@ type ControlServer interface {
 	GetAWS(context.Context, *GetAWSRequest) (*Document, error)
 	PutAWS(context.Context, *PutAWSRequest) (*Document, error)
 	RemoveAWS(context.Context, *RemoveAWSRequest) (*Empty, error)
+	// Git hosts, the apps that follow their repositories, and previews. Tokens and keys are never shown.
+	ListGitHosts(context.Context, *GetRackRequest) (*Documents, error)
+	PutGitHost(context.Context, *GitHostRequest) (*Document, error)
+	RemoveGitHost(context.Context, *GitHostRequest) (*Empty, error)
+	ListGit(context.Context, *AppRequest) (*Documents, error)
+	ConnectGit(context.Context, *ConnectGitRequest) (*Document, error)
+	DisconnectGit(context.Context, *AppRequest) (*Empty, error)
+	DeployGit(context.Context, *GitRunRequest) (*Document, error)
+	SetPreviews(context.Context, *SetPreviewsRequest) (*Empty, error)
+	ApprovePreview(context.Context, *GitRunRequest) (*Empty, error)
 	// Timers.
 	ListTimers(context.Context, *AppRequest) (*Documents, error)
 	SetTimer(context.Context, *SetTimerRequest) (*Document, error)
@@ -2729,6 +2848,33 @@ func (UnimplementedControlServer) PutAWS(context.Context, *PutAWSRequest) (*Docu
 }
 func (UnimplementedControlServer) RemoveAWS(context.Context, *RemoveAWSRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveAWS not implemented")
+}
+func (UnimplementedControlServer) ListGitHosts(context.Context, *GetRackRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListGitHosts not implemented")
+}
+func (UnimplementedControlServer) PutGitHost(context.Context, *GitHostRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutGitHost not implemented")
+}
+func (UnimplementedControlServer) RemoveGitHost(context.Context, *GitHostRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveGitHost not implemented")
+}
+func (UnimplementedControlServer) ListGit(context.Context, *AppRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListGit not implemented")
+}
+func (UnimplementedControlServer) ConnectGit(context.Context, *ConnectGitRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ConnectGit not implemented")
+}
+func (UnimplementedControlServer) DisconnectGit(context.Context, *AppRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method DisconnectGit not implemented")
+}
+func (UnimplementedControlServer) DeployGit(context.Context, *GitRunRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeployGit not implemented")
+}
+func (UnimplementedControlServer) SetPreviews(context.Context, *SetPreviewsRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetPreviews not implemented")
+}
+func (UnimplementedControlServer) ApprovePreview(context.Context, *GitRunRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method ApprovePreview not implemented")
 }
 func (UnimplementedControlServer) ListTimers(context.Context, *AppRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListTimers not implemented")
@@ -4557,6 +4703,168 @@ func _Control_RemoveAWS_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_ListGitHosts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListGitHosts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListGitHosts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListGitHosts(ctx, req.(*GetRackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PutGitHost_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GitHostRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PutGitHost(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PutGitHost_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PutGitHost(ctx, req.(*GitHostRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RemoveGitHost_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GitHostRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RemoveGitHost(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RemoveGitHost_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RemoveGitHost(ctx, req.(*GitHostRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListGit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListGit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListGit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListGit(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ConnectGit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ConnectGitRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ConnectGit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ConnectGit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ConnectGit(ctx, req.(*ConnectGitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_DisconnectGit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).DisconnectGit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_DisconnectGit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).DisconnectGit(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_DeployGit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GitRunRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).DeployGit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_DeployGit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).DeployGit(ctx, req.(*GitRunRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_SetPreviews_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetPreviewsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).SetPreviews(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_SetPreviews_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).SetPreviews(ctx, req.(*SetPreviewsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ApprovePreview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GitRunRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ApprovePreview(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ApprovePreview_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ApprovePreview(ctx, req.(*GitRunRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_ListTimers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AppRequest)
 	if err := dec(in); err != nil {
@@ -6324,6 +6632,42 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveAWS",
 			Handler:    _Control_RemoveAWS_Handler,
+		},
+		{
+			MethodName: "ListGitHosts",
+			Handler:    _Control_ListGitHosts_Handler,
+		},
+		{
+			MethodName: "PutGitHost",
+			Handler:    _Control_PutGitHost_Handler,
+		},
+		{
+			MethodName: "RemoveGitHost",
+			Handler:    _Control_RemoveGitHost_Handler,
+		},
+		{
+			MethodName: "ListGit",
+			Handler:    _Control_ListGit_Handler,
+		},
+		{
+			MethodName: "ConnectGit",
+			Handler:    _Control_ConnectGit_Handler,
+		},
+		{
+			MethodName: "DisconnectGit",
+			Handler:    _Control_DisconnectGit_Handler,
+		},
+		{
+			MethodName: "DeployGit",
+			Handler:    _Control_DeployGit_Handler,
+		},
+		{
+			MethodName: "SetPreviews",
+			Handler:    _Control_SetPreviews_Handler,
+		},
+		{
+			MethodName: "ApprovePreview",
+			Handler:    _Control_ApprovePreview_Handler,
 		},
 		{
 			MethodName: "ListTimers",

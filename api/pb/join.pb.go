@@ -23,6 +23,66 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type GitHint struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
+	Repository    int64                  `protobuf:"varint,2,opt,name=repository,proto3" json:"repository,omitempty"`
+	Proof         string                 `protobuf:"bytes,3,opt,name=proof,proto3" json:"proof,omitempty"` // that a server has checked the webhook: a digest with the keyring
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GitHint) Reset() {
+	*x = GitHint{}
+	mi := &file_join_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GitHint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GitHint) ProtoMessage() {}
+
+func (x *GitHint) ProtoReflect() protoreflect.Message {
+	mi := &file_join_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GitHint.ProtoReflect.Descriptor instead.
+func (*GitHint) Descriptor() ([]byte, []int) {
+	return file_join_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *GitHint) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *GitHint) GetRepository() int64 {
+	if x != nil {
+		return x.Repository
+	}
+	return 0
+}
+
+func (x *GitHint) GetProof() string {
+	if x != nil {
+		return x.Proof
+	}
+	return ""
+}
+
 type JoinRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`     // of the role that is asked for
@@ -38,7 +98,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_join_proto_msgTypes[0]
+	mi := &file_join_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -50,7 +110,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_join_proto_msgTypes[0]
+	mi := &file_join_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -63,7 +123,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_join_proto_rawDescGZIP(), []int{0}
+	return file_join_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *JoinRequest) GetToken() string {
@@ -129,7 +189,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_join_proto_msgTypes[1]
+	mi := &file_join_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -141,7 +201,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_join_proto_msgTypes[1]
+	mi := &file_join_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -154,7 +214,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_join_proto_rawDescGZIP(), []int{1}
+	return file_join_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *JoinReply) GetCertificate() *Certificate {
@@ -209,7 +269,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_join_proto_msgTypes[2]
+	mi := &file_join_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -221,7 +281,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_join_proto_msgTypes[2]
+	mi := &file_join_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -234,7 +294,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_join_proto_rawDescGZIP(), []int{2}
+	return file_join_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RenewRequest) GetRequest() []byte {
@@ -262,7 +322,7 @@ type Certificate struct {
 
 func (x *Certificate) Reset() {
 	*x = Certificate{}
-	mi := &file_join_proto_msgTypes[3]
+	mi := &file_join_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -274,7 +334,7 @@ func (x *Certificate) String() string {
 func (*Certificate) ProtoMessage() {}
 
 func (x *Certificate) ProtoReflect() protoreflect.Message {
-	mi := &file_join_proto_msgTypes[3]
+	mi := &file_join_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -287,7 +347,7 @@ func (x *Certificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certificate.ProtoReflect.Descriptor instead.
 func (*Certificate) Descriptor() ([]byte, []int) {
-	return file_join_proto_rawDescGZIP(), []int{3}
+	return file_join_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Certificate) GetChain() []byte {
@@ -315,7 +375,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_join_proto_msgTypes[4]
+	mi := &file_join_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -327,7 +387,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_join_proto_msgTypes[4]
+	mi := &file_join_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -340,7 +400,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_join_proto_rawDescGZIP(), []int{4}
+	return file_join_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ReportRequest) GetIssuer() string {
@@ -375,7 +435,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_join_proto_msgTypes[5]
+	mi := &file_join_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -387,7 +447,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_join_proto_msgTypes[5]
+	mi := &file_join_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -400,7 +460,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_join_proto_rawDescGZIP(), []int{5}
+	return file_join_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReportReply) GetIssuer() string {
@@ -434,7 +494,7 @@ type AdminTokenRequest struct {
 
 func (x *AdminTokenRequest) Reset() {
 	*x = AdminTokenRequest{}
-	mi := &file_join_proto_msgTypes[6]
+	mi := &file_join_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +506,7 @@ func (x *AdminTokenRequest) String() string {
 func (*AdminTokenRequest) ProtoMessage() {}
 
 func (x *AdminTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_join_proto_msgTypes[6]
+	mi := &file_join_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +519,7 @@ func (x *AdminTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminTokenRequest.ProtoReflect.Descriptor instead.
 func (*AdminTokenRequest) Descriptor() ([]byte, []int) {
-	return file_join_proto_rawDescGZIP(), []int{6}
+	return file_join_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AdminTokenRequest) GetName() string {
@@ -482,7 +542,13 @@ const file_join_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
 	"join.proto\x12\n" +
-	"slipway.v1\x1a\vagent.proto\x1a\rcontrol.proto\"\xa3\x01\n" +
+	"slipway.v1\x1a\vagent.proto\x1a\rcontrol.proto\"S\n" +
+	"\aGitHint\x12\x12\n" +
+	"\x04host\x18\x01 \x01(\tR\x04host\x12\x1e\n" +
+	"\n" +
+	"repository\x18\x02 \x01(\x03R\n" +
+	"repository\x12\x14\n" +
+	"\x05proof\x18\x03 \x01(\tR\x05proof\"\xa3\x01\n" +
 	"\vJoinRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x0e\n" +
@@ -515,12 +581,13 @@ const file_join_proto_rawDesc = "" +
 	"\x05trust\x18\x03 \x01(\fR\x05trust\"P\n" +
 	"\x11AdminTokenRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
-	"\x0fexpires_seconds\x18\x02 \x01(\x03R\x0eexpiresSeconds2\x8d\x02\n" +
+	"\x0fexpires_seconds\x18\x02 \x01(\x03R\x0eexpiresSeconds2\xc0\x02\n" +
 	"\bMachines\x126\n" +
 	"\x04Join\x12\x17.slipway.v1.JoinRequest\x1a\x15.slipway.v1.JoinReply\x12:\n" +
 	"\x05Renew\x12\x18.slipway.v1.RenewRequest\x1a\x17.slipway.v1.Certificate\x12<\n" +
 	"\x06Report\x12\x19.slipway.v1.ReportRequest\x1a\x17.slipway.v1.ReportReply\x12O\n" +
-	"\x10CreateAdminToken\x12\x1d.slipway.v1.AdminTokenRequest\x1a\x1c.slipway.v1.CreateTokenReplyB\x10Z\x0eslipway/api/pbb\x06proto3"
+	"\x10CreateAdminToken\x12\x1d.slipway.v1.AdminTokenRequest\x1a\x1c.slipway.v1.CreateTokenReply\x121\n" +
+	"\aHintGit\x12\x13.slipway.v1.GitHint\x1a\x11.slipway.v1.EmptyB\x10Z\x0eslipway/api/pbb\x06proto3"
 
 var (
 	file_join_proto_rawDescOnce sync.Once
@@ -534,34 +601,38 @@ func file_join_proto_rawDescGZIP() []byte {
 	return file_join_proto_rawDescData
 }
 
-var file_join_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_join_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_join_proto_goTypes = []any{
-	(*JoinRequest)(nil),       // 0: slipway.v1.JoinRequest
-	(*JoinReply)(nil),         // 1: slipway.v1.JoinReply
-	(*RenewRequest)(nil),      // 2: slipway.v1.RenewRequest
-	(*Certificate)(nil),       // 3: slipway.v1.Certificate
-	(*ReportRequest)(nil),     // 4: slipway.v1.ReportRequest
-	(*ReportReply)(nil),       // 5: slipway.v1.ReportReply
-	(*AdminTokenRequest)(nil), // 6: slipway.v1.AdminTokenRequest
-	(*Servers)(nil),           // 7: slipway.v1.Servers
-	(*CreateTokenReply)(nil),  // 8: slipway.v1.CreateTokenReply
+	(*GitHint)(nil),           // 0: slipway.v1.GitHint
+	(*JoinRequest)(nil),       // 1: slipway.v1.JoinRequest
+	(*JoinReply)(nil),         // 2: slipway.v1.JoinReply
+	(*RenewRequest)(nil),      // 3: slipway.v1.RenewRequest
+	(*Certificate)(nil),       // 4: slipway.v1.Certificate
+	(*ReportRequest)(nil),     // 5: slipway.v1.ReportRequest
+	(*ReportReply)(nil),       // 6: slipway.v1.ReportReply
+	(*AdminTokenRequest)(nil), // 7: slipway.v1.AdminTokenRequest
+	(*Servers)(nil),           // 8: slipway.v1.Servers
+	(*CreateTokenReply)(nil),  // 9: slipway.v1.CreateTokenReply
+	(*Empty)(nil),             // 10: slipway.v1.Empty
 }
 var file_join_proto_depIdxs = []int32{
-	3, // 0: slipway.v1.JoinReply.certificate:type_name -> slipway.v1.Certificate
-	7, // 1: slipway.v1.JoinReply.servers:type_name -> slipway.v1.Servers
-	0, // 2: slipway.v1.Machines.Join:input_type -> slipway.v1.JoinRequest
-	2, // 3: slipway.v1.Machines.Renew:input_type -> slipway.v1.RenewRequest
-	4, // 4: slipway.v1.Machines.Report:input_type -> slipway.v1.ReportRequest
-	6, // 5: slipway.v1.Machines.CreateAdminToken:input_type -> slipway.v1.AdminTokenRequest
-	1, // 6: slipway.v1.Machines.Join:output_type -> slipway.v1.JoinReply
-	3, // 7: slipway.v1.Machines.Renew:output_type -> slipway.v1.Certificate
-	5, // 8: slipway.v1.Machines.Report:output_type -> slipway.v1.ReportReply
-	8, // 9: slipway.v1.Machines.CreateAdminToken:output_type -> slipway.v1.CreateTokenReply
-	6, // [6:10] is the sub-list for method output_type
-	2, // [2:6] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	4,  // 0: slipway.v1.JoinReply.certificate:type_name -> slipway.v1.Certificate
+	8,  // 1: slipway.v1.JoinReply.servers:type_name -> slipway.v1.Servers
+	1,  // 2: slipway.v1.Machines.Join:input_type -> slipway.v1.JoinRequest
+	3,  // 3: slipway.v1.Machines.Renew:input_type -> slipway.v1.RenewRequest
+	5,  // 4: slipway.v1.Machines.Report:input_type -> slipway.v1.ReportRequest
+	7,  // 5: slipway.v1.Machines.CreateAdminToken:input_type -> slipway.v1.AdminTokenRequest
+	0,  // 6: slipway.v1.Machines.HintGit:input_type -> slipway.v1.GitHint
+	2,  // 7: slipway.v1.Machines.Join:output_type -> slipway.v1.JoinReply
+	4,  // 8: slipway.v1.Machines.Renew:output_type -> slipway.v1.Certificate
+	6,  // 9: slipway.v1.Machines.Report:output_type -> slipway.v1.ReportReply
+	9,  // 10: slipway.v1.Machines.CreateAdminToken:output_type -> slipway.v1.CreateTokenReply
+	10, // 11: slipway.v1.Machines.HintGit:output_type -> slipway.v1.Empty
+	7,  // [7:12] is the sub-list for method output_type
+	2,  // [2:7] is the sub-list for method input_type
+	2,  // [2:2] is the sub-list for extension type_name
+	2,  // [2:2] is the sub-list for extension extendee
+	0,  // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_join_proto_init() }
@@ -577,7 +648,7 @@ func file_join_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_join_proto_rawDesc), len(file_join_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	Machines_Renew_FullMethodName            = "/slipway.v1.Machines/Renew"
 	Machines_Report_FullMethodName           = "/slipway.v1.Machines/Report"
 	Machines_CreateAdminToken_FullMethodName = "/slipway.v1.Machines/CreateAdminToken"
+	Machines_HintGit_FullMethodName          = "/slipway.v1.Machines/HintGit"
 )
 
 // MachinesClient is the client API for Machines service.
@@ -42,6 +43,8 @@ type MachinesClient interface {
 	// CreateAdminToken creates a token of role admin for root on the calling server: the way back
 	// when people have lost theirs.
 	CreateAdminToken(ctx context.Context, in *AdminTokenRequest, opts ...grpc.CallOption) (*CreateTokenReply, error)
+	// HintGit passes on to the leader that a webhook has named a repository.
+	HintGit(ctx context.Context, in *GitHint, opts ...grpc.CallOption) (*Empty, error)
 }
 
 type machinesClient struct {
@@ -92,6 +95,16 @@ func (c *machinesClient) CreateAdminToken(ctx context.Context, in *AdminTokenReq
 	return out, nil
 }
 
+func (c *machinesClient) HintGit(ctx context.Context, in *GitHint, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Machines_HintGit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // MachinesServer is the server API for Machines service.
 // All implementations must embed UnimplementedMachinesServer
 // for forward compatibility.
@@ -107,6 +120,8 @@ type MachinesServer interface {
 	// CreateAdminToken creates a token of role admin for root on the calling server: the way back
 	// when people have lost theirs.
 	CreateAdminToken(context.Context, *AdminTokenRequest) (*CreateTokenReply, error)
+	// HintGit passes on to the leader that a webhook has named a repository.
+	HintGit(context.Context, *GitHint) (*Empty, error)
 	mustEmbedUnimplementedMachinesServer()
 }
 
@@ -128,6 +143,9 @@ func (UnimplementedMachinesServer) Report(context.Context, *ReportRequest) (*Rep
 }
 func (UnimplementedMachinesServer) CreateAdminToken(context.Context, *AdminTokenRequest) (*CreateTokenReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateAdminToken not implemented")
+}
+func (UnimplementedMachinesServer) HintGit(context.Context, *GitHint) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method HintGit not implemented")
 }
 func (UnimplementedMachinesServer) mustEmbedUnimplementedMachinesServer() {}
 func (UnimplementedMachinesServer) testEmbeddedByValue()                  {}
@@ -222,6 +240,24 @@ func _Machines_CreateAdminToken_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Machines_HintGit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GitHint)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MachinesServer).HintGit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Machines_HintGit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MachinesServer).HintGit(ctx, req.(*GitHint))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Machines_ServiceDesc is the grpc.ServiceDesc for Machines service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -244,6 +280,10 @@ var Machines_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CreateAdminToken",
 			Handler:    _Machines_CreateAdminToken_Handler,
+		},
+		{
+			MethodName: "HintGit",
+			Handler:    _Machines_HintGit_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -28,6 +28,9 @@ func (t *Token) Awaits(name api.AppName) bool {
 
 // Reaches reports whether a token is for an app, which may be a deleted one.
 func (v *View) Reaches(t *Token, a *api.App) bool {
+	if of := v.previewed(a); of != nil && of.Preview == nil && v.Reaches(t, of) {
+		return true
+	}
 	switch {
 	case !t.Limited(), a.Team != "" && slices.Contains(t.Teams, a.Team):
 		return true

@@ -245,6 +245,8 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.putDrain(cmd.Drain)
 	case RemoveLogDrain:
 		return c.removeDrain(cmd.Name)
+	case gitCommand:
+		return cmd.changeGit(c)
 	case edgeCommand:
 		return cmd.changeEdge(c)
 	case alertCommand:

@@ -43,6 +43,7 @@ const (
 	FormatAlerts       = 12 // channels are told of troubles, apps have alerts, and the console can be published
 	FormatEdge         = 12 // addresses float, DNS records follow the routers, and routers know that their node drains
 	FormatEncryption   = 12 // nodes report WireGuard keys, and the rack can encrypt between them
+	FormatGit          = 12 // apps follow branches of repositories, and pull requests have previews
 	formatLent         = 12 // a one-off, timer or hook can record where volumes are
 	formatProofs       = 12 // nodes have a ProofHash
 )
@@ -75,6 +76,9 @@ func Later() map[uint32][]Command {
 			AddDomains{}, RemoveDomains{}, PublishConsole{},
 			PutLoginProvider{}, RemoveLoginProvider{}, PutLoginRule{}, RemoveLoginRule{},
 			LogInPerson{}, RenewPerson{}, RemovePerson{}, AdmitPerson{}, LogInJob{}, SweepLogins{},
+			PutGitHost{}, RemoveGitHost{}, ConnectGit{}, DisconnectGit{}, ForgetGit{}, NoteGit{},
+			StartGitRun{}, MoveGitRun{}, TellGitRun{},
+			SetPreviews{}, PutPull{}, ForgetPull{}, ApprovePull{}, TellPull{}, FillPreview{}, ReadyPreview{},
 			PutFloating{}, MoveFloating{}, PutDNSName{}, NoteRecords{}, RemoveAddress{}, ReportEdge{},
 			PutChannel{}, RemoveChannel{}, TellChannel{}, NoteDelivery{}, SetSilence{}, SetFiring{},
 			GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{},

@@ -144,7 +144,7 @@ func (v *View) ReservedBy(a *api.App) api.Reserved {
 	return r
 }
 
-func isPreview(*api.App) bool { return false }
+func isPreview(a *api.App) bool { return a.Preview != nil }
 
 // ReservedByTeam returns what counts towards the quota of a team: its apps, and its builds but one.
 func (v *View) ReservedByTeam(team api.TeamName) (all api.Reserved) {

@@ -174,7 +174,7 @@ func (c *change) settleTimers(app api.AppName, before, now api.ReleaseID) {
 		t, ok := c.Timer(app, n.Name)
 		if !ok {
 			a, _ := c.app(app)
-			t = &Timer{App: app, Name: n.Name, Suspended: a.Origin != ""}
+			t = &Timer{App: app, Name: n.Name, Suspended: a.Origin != "" || a.Preview != nil}
 		}
 		stays := slices.ContainsFunc(old, func(o api.Timer) bool {
 			return o.Name == n.Name && o.Schedule == n.Schedule && o.Timezone == n.Timezone

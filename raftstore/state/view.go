@@ -72,6 +72,11 @@ type View struct {
 	audit        table.Table[*api.Event]        // of users; keyed by number, as history
 	history      table.Table[*api.Event]
 
+	gitHosts       table.Table[*GitHost]
+	gitConnections table.Table[*GitConnection] // by app
+	gitRuns        table.Table[*api.GitRun]    // by app/inverted number
+	pulls          table.Table[*Pull]          // by app/number
+
 	// Indexes are derived, so snapshots do not contain them. String values are primary keys. Where a record is stored
 	// together with its index, the index has the record itself: a look-up for each would take ten times as long.
 	appsOf        table.Table[string]          // team/app

@@ -140,6 +140,7 @@ func rules() map[string]rule {
 		agents + "FetchSource":      node,
 
 		machines + "Join":             {right: RightAnyone}, // Join checks the join token itself
+		machines + "HintGit":          {right: RightAnyone}, // HintGit checks its proof itself
 		machines + "Renew":            {right: RightMachine},
 		machines + "Report":           {right: RightMachine},
 		machines + "CreateAdminToken": {right: RightServer},
@@ -204,6 +205,16 @@ func runRules() map[string]rule {
 		control + "RemoveChannel": {right: RightDeploy, extraRight: rackRight},
 		control + "TestChannel":   {right: RightDeploy, extraRight: rackRight},
 		control + "Silence":       {right: RightDeploy, extraRight: rackRight},
+
+		control + "ListGitHosts":   deploy,
+		control + "PutGitHost":     admin,
+		control + "RemoveGitHost":  admin,
+		control + "ListGit":        {right: RightRead, allApps: true},
+		control + "ConnectGit":     deploy, // and a repository that the host allows, see there
+		control + "DisconnectGit":  deploy,
+		control + "DeployGit":      deploy,
+		control + "SetPreviews":    deploy,
+		control + "ApprovePreview": deploy,
 
 		control + "ListTimers": read,
 		control + "SetTimer":   deploy,

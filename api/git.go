@@ -1,0 +1,128 @@
+package api
+
+import "time"
+
+// GitKind says which API a git host has. Later versions may add kinds.
+type GitKind string
+
+// The kinds of git hosts.
+const (
+	GitHub GitKind = "github" // also GitHub Enterprise
+	GitLab GitKind = "gitlab"
+	Gitea  GitKind = "gitea" // also Forgejo
+)
+
+// GitHost is a server with repositories that the rack can read. Only admins add one.
+type GitHost struct {
+	Name string  `json:"name"`
+	Kind GitKind `json:"kind"`
+	URL  string  `json:"url"`
+	// AppID is the ID of the GitHub App that the rack acts as; 0 if it has a token.
+	AppID int64 `json:"app_id,omitempty"`
+	// Allow lists the repositories that others than admins may connect: "acme/*", or "acme/shop=shop-*" for some apps.
+	Allow []string `json:"allow,omitempty"`
+	// Poll is how often the leader asks about each repository, if the rate limit allows it; 0 means each minute.
+	Poll time.Duration `json:"poll,omitempty"`
+	// HookURL is where the host reaches the servers; "" for the published console.
+	HookURL string `json:"hook_url,omitempty"`
+	// Roots are the CA certificates that verify the host, in PEM; "" for those of the server's system.
+	Roots string `json:"roots,omitempty"`
+	// Account is the name under which the rack acts there.
+	Account string `json:"account,omitempty"`
+}
+
+// GitSettings say what an app deploys.
+type GitSettings struct {
+	// Host may be "" in a request if the rack has only one. Repository is "owner/name", or its URL.
+	Host       string `json:"host"`
+	Repository string `json:"repository"`
+	// Branch may be "" in a request, for the default branch.
+	Branch string `json:"branch"`
+	// Dir is the directory of the app in the repository, and Manifest a file in it; "" for the root and the usual names.
+	Dir      string `json:"dir,omitempty"`
+	Manifest string `json:"manifest,omitempty"`
+	// Paths are patterns as in .dockerignore. A commit is deployed only if a file that they match differs from the
+	// deployed commit. Without any, that is each file below Dir.
+	Paths []string `json:"paths,omitempty"`
+	// Wait holds a commit back until its other checks have passed. Checks names those that must be among them.
+	Wait   bool     `json:"wait,omitempty"`
+	Checks []string `json:"checks,omitempty"`
+}
+
+// GitConnection lets an app follow a branch.
+type GitConnection struct {
+	App AppName `json:"app"`
+	GitSettings
+	// RepositoryID is the host's number of the repository. It stays when the name changes.
+	RepositoryID int64 `json:"repository_id"`
+	// Previews is nil if pull requests get none.
+	Previews *PreviewSettings `json:"previews,omitempty"`
+	Author   string           `json:"author"`
+	Created  time.Time        `json:"created"`
+	// Head is the last commit that the rack has seen on the branch.
+	Head string `json:"head,omitempty"`
+	// Problem says why the repository cannot be read or told, and Failing since when.
+	Problem string    `json:"problem,omitempty"`
+	Failing time.Time `json:"failing,omitzero"`
+	// NoHook says why the host sends no webhooks; "" if it does. The rack finds changes without them, but later.
+	NoHook string `json:"no_hook,omitempty"`
+	// Ended is when it was disconnected. It stays until its previews are gone and its statuses have an end.
+	Ended time.Time `json:"ended,omitzero"`
+}
+
+// GitRunStatus is the status of a run. Later versions may add some.
+type GitRunStatus string
+
+// The statuses of a run. From RunLive on, they are final.
+const (
+	RunWaiting    GitRunStatus = "waiting" // for checks, an approval, or room for a preview
+	RunQueued     GitRunStatus = "queued"  // the rack fetches the commit, or prepares the data of a preview
+	RunBuilding   GitRunStatus = "building"
+	RunHeld       GitRunStatus = "held" // it is built, and waits for the gates of the app
+	RunDeploying  GitRunStatus = "deploying"
+	RunLive       GitRunStatus = "live" // its deployment has succeeded
+	RunFailed     GitRunStatus = "failed"
+	RunBlocked    GitRunStatus = "blocked" // its checks have not passed
+	RunSkipped    GitRunStatus = "skipped" // it changes none of the paths
+	RunSuperseded GitRunStatus = "superseded"
+)
+
+// Ended reports whether the status is final.
+func (s GitRunStatus) Ended() bool {
+	return s != RunWaiting && s != RunQueued && s != RunBuilding && s != RunHeld && s != RunDeploying
+}
+
+// GitRun is the way of one commit to an app, or to one of its previews.
+type GitRun struct {
+	App    AppName `json:"app"`
+	Number int     `json:"number"` // from 1, for each connection
+	// Pull is the number of the pull request; 0 for a branch. Target is App, or the preview.
+	Pull   int     `json:"pull,omitempty"`
+	Target AppName `json:"target"`
+	Branch string  `json:"branch"`
+	Commit string  `json:"commit"`
+	// Title is that of the commit or the pull request. Strangers may have written it.
+	Title  string `json:"title,omitempty"`
+	Author string `json:"author"`
+	// Forced means that the paths do not count.
+	Forced  bool         `json:"forced,omitempty"`
+	Status  GitRunStatus `json:"status"`
+	Message string       `json:"message,omitempty"`
+	// Build is chosen with the run, so that there can be only one. It exists from RunBuilding on.
+	Build      BuildID      `json:"build"`
+	Deployment DeploymentID `json:"deployment,omitempty"`
+	Created    time.Time    `json:"created"`
+	Ended      time.Time    `json:"ended,omitzero"`
+	// Told is the status that the host was last told of.
+	Told GitRunStatus `json:"told,omitempty"`
+}
+
+// GitInfo describes a connection.
+type GitInfo struct {
+	GitConnection
+	// URL is the page of the repository.
+	URL string `json:"url"`
+	// Runs has the newest first.
+	Runs  []GitRun      `json:"runs"`
+	Pulls []PreviewInfo `json:"pulls"`
+}

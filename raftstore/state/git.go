@@ -1,0 +1,223 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"slipway/api"
+)
+
+// GitHost is a server with repositories.
+type GitHost struct {
+	api.GitHost
+	Sealed []byte // its GitSecrets, encrypted with the servers' keyring
+	// Version changes whenever it is stored.
+	Version uint64
+}
+
+// GitSecrets is the secret part of a git host.
+type GitSecrets struct {
+	// Credential is a token, or the private key of a GitHub App in PEM. Hook proves its webhooks.
+	Credential, Hook string
+}
+
+// GitConnection lets an app follow a branch.
+type GitConnection struct {
+	api.GitConnection
+	// Born tells the app from others that had its name.
+	Born time.Time
+	// Sealed has the variables of previews, encrypted with the servers' keyring.
+	Sealed []byte `json:",omitempty"`
+	// Changed is the index at which its settings or its head last changed. What the host said before is out of date.
+	Changed uint64
+	Runs    int // how many it has had
+	// Hook stands for the webhook that the host has; "" for none.
+	Hook string `json:",omitempty"`
+}
+
+// Commands about git hosts and connections.
+type (
+	// PutGitHost stores a host. It replaces the one with the same name.
+	PutGitHost    struct{ Host GitHost }
+	RemoveGitHost struct{ Name string }
+	// ConnectGit connects an app, or changes the settings of its connection.
+	ConnectGit struct {
+		App          api.AppName
+		Settings     api.GitSettings
+		RepositoryID int64
+	}
+	// DisconnectGit ends a connection. ForgetGit removes one that has ended, with its runs and pull requests.
+	DisconnectGit struct{ App api.AppName }
+	ForgetGit     struct{ App api.AppName }
+	// NoteGit records what the leader has learned about the repository of a connection.
+	NoteGit struct {
+		App                               api.AppName
+		Repository, Problem, Hook, NoHook string
+	}
+)
+
+// Type names of the commands in the log.
+func (PutGitHost) Type() string    { return "put_git_host" }
+func (RemoveGitHost) Type() string { return "remove_git_host" }
+func (ConnectGit) Type() string    { return "connect_git" }
+func (DisconnectGit) Type() string { return "disconnect_git" }
+func (ForgetGit) Type() string     { return "forget_git" }
+func (NoteGit) Type() string       { return "note_git" }
+
+// gitCommand is a command about git hosts, connections, runs or previews.
+type gitCommand interface{ changeGit(*change) *api.Error }
+
+// GitHost returns a git host.
+func (v *View) GitHost(name string) (*GitHost, bool) { return v.gitHosts.Get(name) }
+
+// GitHosts iterates over all git hosts.
+func (v *View) GitHosts() iter.Seq[*GitHost] { return v.gitHosts.Values("") }
+
+// FindGitHost is GitHost with an error that suggests another.
+func (v *View) FindGitHost(name string) (*GitHost, *api.Error) {
+	if h, ok := v.GitHost(name); ok {
+		return h, nil
+	}
+	return nil, api.NotFoundSee("git host", name, v.gitHosts.Keys(), "slipway git hosts")
+}
+
+// GitConnection returns the connection under the name of an app, also if it has ended. See Connected.
+func (v *View) GitConnection(app api.AppName) (*GitConnection, bool) {
+	return v.gitConnections.Get(string(app))
+}
+
+// GitConnections iterates over all connections, also those that have ended.
+func (v *View) GitConnections() iter.Seq[*GitConnection] { return v.gitConnections.Values("") }
+
+// Connected returns the connection of an app, or an error if it has none or that has ended.
+func (v *View) Connected(app api.AppName) (*GitConnection, *api.Error) {
+	g, ok := v.GitConnection(app)
+	if a, exists := v.App(app); !ok || !g.Ended.IsZero() || !exists || a.Deleting || !a.Created.Equal(g.Born) {
+		return nil, api.Errorf(api.CodeNotFound,
+			"app %s is not connected to a repository; connect it: slipway git connect OWNER/NAME -a %[1]s", app)
+	}
+	return g, nil
+}
+
+func (c *change) saveConnection(g GitConnection) {
+	put(c, &c.gitConnections, string(g.App), &g)
+	c.changes.MarkApp(g.App)
+}
+
+// firstOn returns the first app that is connected to a host; "" if none is.
+func (v *View) firstOn(host string) api.AppName {
+	for g := range v.GitConnections() {
+		if g.Host == host {
+			return g.App
+		}
+	}
+	return ""
+}
+
+func (cmd PutGitHost) changeGit(c *change) *api.Error {
+	h := cmd.Host
+	if h.Name == "" || h.URL == "" || len(h.Sealed) == 0 {
+		return api.Errorf(api.CodeInvalid, "a git host needs a name, a URL and a token")
+	}
+	if old, ok := c.GitHost(h.Name); ok && (old.URL != h.URL || old.Kind != h.Kind) && c.firstOn(h.Name) != "" {
+		return api.Errorf(api.CodeConflict, "git host %s is %s, and app %s is connected to it; choose another name",
+			h.Name, old.URL, c.firstOn(h.Name))
+	}
+	h.Version = c.Index()
+	put(c, &c.gitHosts, h.Name, &h)
+	for g := range c.GitConnections() {
+		if g.Host == h.Name {
+			c.changes.MarkApp(g.App)
+		}
+	}
+	c.event("git.host", "", h.Name, h.URL)
+	return nil
+}
+
+func (cmd RemoveGitHost) changeGit(c *change) *api.Error {
+	h, err := c.FindGitHost(cmd.Name)
+	if err != nil {
+		return err
+	}
+	if app := c.firstOn(h.Name); app != "" {
+		return api.Errorf(api.CodeConflict,
+			"app %s is connected to git host %s; disconnect it first: slipway git disconnect -a %[1]s", app, h.Name)
+	}
+	drop(c, &c.gitHosts, h.Name)
+	c.event("git.host-removed", "", h.Name, h.URL)
+	return nil
+}
+
+func (cmd ConnectGit) changeGit(c *change) *api.Error {
+	a, err := c.app(cmd.App)
+	if err != nil {
+		return err
+	}
+	if _, err := c.FindGitHost(cmd.Settings.Host); err != nil {
+		return err
+	}
+	g := GitConnection{GitConnection: api.GitConnection{App: a.Name, Created: c.at}, Born: a.Created}
+	old, known := c.GitConnection(a.Name)
+	switch _, ended := c.Connected(a.Name); {
+	case a.Deleting:
+		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
+	case a.Preview != nil:
+		return api.Errorf(api.CodeConflict, "app %s is a preview, and follows its pull request", a.Name)
+	case known && ended != nil:
+		return api.Errorf(api.CodeConflict, "the last connection of app %s is still ending; try again in a minute", a.Name)
+	case known && (old.Host != cmd.Settings.Host || old.RepositoryID != cmd.RepositoryID):
+		return api.Errorf(api.CodeConflict,
+			"app %s is connected to %s; disconnect it first: slipway git disconnect -a %[1]s", a.Name, old.Repository)
+	case known:
+		g = *old
+	}
+	if s := cmd.Settings; s.Branch != g.Branch || s.Dir != g.Dir || s.Manifest != g.Manifest {
+		g.Head = "" // so that it is deployed
+	}
+	g.GitSettings, g.RepositoryID, g.Author, g.Changed = cmd.Settings, cmd.RepositoryID, c.actor, c.Index()
+	c.saveConnection(g)
+	c.event("git.connected", a.Name, g.Repository, "branch "+g.Branch)
+	return nil
+}
+
+func (cmd DisconnectGit) changeGit(c *change) *api.Error {
+	old, ok := c.GitConnection(cmd.App)
+	if !ok || !old.Ended.IsZero() {
+		return api.Errorf(api.CodeNotFound, "app %s is not connected to a repository", cmd.App)
+	}
+	g := *old
+	g.Ended = c.at
+	c.saveConnection(g)
+	c.event("git.disconnected", g.App, g.Repository, "")
+	return nil
+}
+
+func (cmd ForgetGit) changeGit(c *change) *api.Error {
+	if g, ok := c.GitConnection(cmd.App); !ok || g.Ended.IsZero() {
+		return api.Errorf(api.CodeConflict, "app %s has no connection that has ended", cmd.App)
+	}
+	drop(c, &c.gitConnections, string(cmd.App))
+	dropAll(c, &c.gitRuns, string(cmd.App)+"/")
+	dropAll(c, &c.pulls, string(cmd.App)+"/")
+	c.changes.MarkApp(cmd.App)
+	return nil
+}
+
+func (cmd NoteGit) changeGit(c *change) *api.Error {
+	old, err := c.Connected(cmd.App)
+	if err != nil {
+		return err
+	}
+	g := *old
+	if cmd.Repository != g.Repository {
+		c.event("git.renamed", g.App, cmd.Repository, "it was "+g.Repository)
+	}
+	if cmd.Problem == "" {
+		g.Failing = time.Time{}
+	} else if g.Problem == "" {
+		g.Failing = c.at
+	}
+	g.Repository, g.Problem, g.Hook, g.NoHook = cmd.Repository, cmd.Problem, cmd.Hook, cmd.NoHook
+	c.saveConnection(g)
+	return nil
+}

@@ -1,0 +1,145 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"slipway/api"
+)
+
+// gitRunsKept is how many runs of a connection are kept, in addition to those that are still needed.
+const gitRunsKept = 20
+
+// Commands about runs.
+type (
+	// StartGitRun adds a run, and returns its number. After is the number of the last run that the proposer knew. If
+	// there is a later one, the command is refused; nil skips this check.
+	StartGitRun struct {
+		Run   api.GitRun
+		After *int `json:",omitempty"`
+	}
+	// MoveGitRun records the progress of a run. One that has ended cannot change.
+	MoveGitRun struct {
+		App        api.AppName
+		Number     int
+		Status     api.GitRunStatus
+		Message    string
+		Deployment api.DeploymentID
+	}
+	// TellGitRun records that the host knows a status of a run.
+	TellGitRun struct {
+		App    api.AppName
+		Number int
+		Status api.GitRunStatus
+	}
+)
+
+// Type names of the commands in the log.
+func (StartGitRun) Type() string { return "start_git_run" }
+func (MoveGitRun) Type() string  { return "move_git_run" }
+func (TellGitRun) Type() string  { return "tell_git_run" }
+
+func gitRunKey(app api.AppName, number int) string {
+	return fmt.Sprintf("%s/%010d", app, math.MaxInt32-number)
+}
+
+// GitRun returns a run.
+func (v *View) GitRun(app api.AppName, number int) (*api.GitRun, bool) {
+	return v.gitRuns.Get(gitRunKey(app, number))
+}
+
+// GitRuns returns the runs of an app and of its previews, newest first.
+func (v *View) GitRuns(app api.AppName) []*api.GitRun {
+	return slices.Collect(v.gitRuns.Values(string(app) + "/"))
+}
+
+// LastGitRun returns the newest run of a pull request, or with 0 of the app itself; nil if there is none.
+func (v *View) LastGitRun(app api.AppName, pull int) *api.GitRun {
+	for r := range v.gitRuns.Values(string(app) + "/") {
+		if r.Pull == pull {
+			return r
+		}
+	}
+	return nil
+}
+
+// DeployedGitRun returns the run whose build an app runs; nil if that is no build of a run.
+func (v *View) DeployedGitRun(app api.AppName) *api.GitRun {
+	if a, ok := v.App(app); ok {
+		release, _ := v.Release(a.Release)
+		for r := range v.gitRuns.Values(string(app) + "/") {
+			if release != nil && r.Build == release.Build {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+func (c *change) saveGitRun(r api.GitRun) {
+	put(c, &c.gitRuns, gitRunKey(r.App, r.Number), &r)
+	c.changes.MarkApp(r.App)
+}
+
+func (cmd StartGitRun) changeGit(c *change) *api.Error {
+	old, err := c.Connected(cmd.Run.App)
+	if err != nil {
+		return err
+	}
+	if cmd.After != nil && *cmd.After != old.Runs {
+		return api.Errorf(api.CodeConflict, "app %s has got another run meanwhile", old.App)
+	}
+	g, r := *old, cmd.Run
+	if g.Runs++; r.Pull == 0 && r.Branch == g.Branch {
+		g.Head, g.Changed = r.Commit, c.Index()
+	}
+	r.Number, r.Created = g.Runs, c.at
+	c.saveConnection(g)
+	c.saveGitRun(r)
+	c.forgetOldGitRuns(g.App)
+	c.value = fmt.Sprint(r.Number)
+	c.event("git.run", r.App, r.Commit, fmt.Sprintf("run %d, for %s", r.Number, r.Target))
+	return nil
+}
+
+// forgetOldGitRuns removes the oldest runs that have ended. The deployed one stays, as do the last ones of the app and
+// of each open pull request.
+func (c *change) forgetOldGitRuns(app api.AppName) {
+	runs, deployed := c.GitRuns(app), c.DeployedGitRun(app)
+	for i, r := range runs {
+		_, open := c.Pull(app, r.Pull)
+		needed := r == deployed || (open || r.Pull == 0) && r == c.LastGitRun(app, r.Pull)
+		untold := r.Told != r.Status && i < 5*gitRunsKept
+		if i >= gitRunsKept && r.Status.Ended() && !needed && !untold {
+			drop(c, &c.gitRuns, gitRunKey(app, r.Number))
+		}
+	}
+}
+
+func (cmd MoveGitRun) changeGit(c *change) *api.Error {
+	old, ok := c.GitRun(cmd.App, cmd.Number)
+	if !ok || old.Status.Ended() {
+		return api.Errorf(api.CodeConflict, "run %d of app %s has ended", cmd.Number, cmd.App)
+	}
+	r := *old
+	r.Status, r.Message, r.Deployment = cmd.Status, cmd.Message, cmp.Or(cmd.Deployment, r.Deployment)
+	if r.Status.Ended() {
+		r.Ended = c.at
+		c.event("git."+string(r.Status), r.App, r.Commit, r.Message)
+	}
+	c.saveGitRun(r)
+	return nil
+}
+
+func (cmd TellGitRun) changeGit(c *change) *api.Error {
+	old, ok := c.GitRun(cmd.App, cmd.Number)
+	if !ok {
+		return api.NotFound("run", fmt.Sprint(cmd.Number), nil)
+	}
+	r := *old
+	r.Told = cmd.Status
+	c.saveGitRun(r)
+	return nil
+}
