@@ -127,6 +127,7 @@ func TestTeamsStayWithinTheirQuota(t *testing.T) {
 			return red.CreateBuild(r.ctx, "shop", client.Build{Manifest: text, ManifestFile: "convox.yml", Options: api.BuildOptions{Promote: true}})
 		}
 		r.fails(api.CodeExhausted, full)(build(sized(2, "")))
+		r.fails(api.CodeExhausted, full)(red.CloneApp(r.ctx, "shop", "copy", time.Time{}))
 		r.fails(api.CodeExhausted, "priority 100")(build(sized(1, "    priority: 100\n")))
 		r.fails(api.CodeConflict, "no NFS directory")(build(sized(1, "    volumeOptions:\n      - nfs: {server: files.test, path: /blue, mountPath: /data}\n")))
 		for _, change := range []client.WhatIf{{Scale: map[api.ServiceName]int{"web": 2}}, {Deploy: sized(2, "")}} {

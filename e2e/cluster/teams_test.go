@@ -156,6 +156,13 @@ func (r shared) builds() {
 	})
 	r.says("why -a slow", "keeping a slot for others")
 	r.deploys("blue", "feed", "services:\n  web:"+serves)
+	all, err := r.Builds(r.T.Context(), "slow")
+	r.must(err)
+	for _, b := range all {
+		if b.Status.Ended() {
+			r.T.Errorf("build %s has made room by ending: %s", b.ID, b.Failure)
+		}
+	}
 	r.must(r.DeleteApp(r.T.Context(), "slow"))
 }
 
