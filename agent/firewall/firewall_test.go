@@ -37,7 +37,11 @@ func TestTheKernelDoesWhatThePolicySays(t *testing.T) {
 		confined.Apps["blog"] = isolation.App{Confined: true}
 		whole := allow("bank", "shop")
 		whole.Closed = true
-		for _, p := range []isolation.Policy{{}, allow("bank", "shop"), allow("bank"), confined, whole,
+		teams := isolation.Policy{Apps: map[api.AppName]isolation.App{"bank": {Team: "red"}, "shop": {Team: "red"}, "blog": {Team: "blue"}}}
+		within := allow("bank", "blog")
+		within.Apps["bank"] = isolation.App{Team: "red", Allow: within.Apps["bank"].Allow}
+		within.Apps["shop"] = isolation.App{Team: "red", Confined: true}
+		for _, p := range []isolation.Policy{{}, allow("bank", "shop"), allow("bank"), confined, whole, teams, within,
 			{Apps: map[api.AppName]isolation.App{"bank": {Closed: true, Linked: []api.AppName{"blog"}}}}, {}} {
 			r.tell(p)
 			for _, to := range all {
