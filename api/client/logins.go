@@ -25,7 +25,8 @@ func (c *Client) RemoveLoginProvider(ctx context.Context) error {
 
 // PutLoginRule adds or replaces a rule, and returns it with its defaults.
 func (c *Client) PutLoginRule(ctx context.Context, r api.LoginRule) (api.LoginRule, error) {
-	return one[api.LoginRule](c.rpc.PutLoginRule(ctx, &pb.PutLoginRuleRequest{Rule: pb.Marshal(r), RequestId: requestID()}))
+	return one[api.LoginRule](c.rpc.PutLoginRule(ctx,
+		&pb.PutLoginRuleRequest{Rule: pb.Marshal(r), RequestId: requestID()}))
 }
 
 // RemoveLoginRule removes a rule, and with it the rights that it has given.

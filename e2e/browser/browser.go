@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -34,13 +35,16 @@ type Browser struct {
 	t    *testing.T
 	ctx  context.Context //nolint:containedctx // chromedp keeps the window in it.
 	host string          // that pages may talk to
+	// others may be talked to as well.
+	others []string
 
 	mu       sync.Mutex
 	problems []string
 }
 
-// Open starts a browser for the pages of one server. It skips the test if there is no Chromium.
-func Open(t *testing.T, server string) *Browser {
+// Open starts a browser for the pages of one server, which may lead to others (HOST:PORT). It skips the test if there
+// is no Chromium.
+func Open(t *testing.T, server string, others ...string) *Browser {
 	t.Helper()
 	program, err := exec.LookPath("chromium")
 	if err != nil {
@@ -56,11 +60,11 @@ func Open(t *testing.T, server string) *Browser {
 		chromedp.IgnoreCertErrors, // racks sign their own
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")}
 	if os.Geteuid() == 0 {
-		options = append(options, isolated(t, at.Host))
+		options = append(options, isolated(t, append([]string{at.Host}, others...)))
 	}
 	ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
-	b := &Browser{t: t, host: at.Host}
+	b := &Browser{t: t, host: at.Host, others: others}
 	ctx, closeWindow := chromedp.NewContext(ctx, chromedp.WithListener(b.hear))
 	t.Cleanup(closeWindow)
 	b.ctx = ctx
@@ -73,11 +77,11 @@ func Open(t *testing.T, server string) *Browser {
 	return b
 }
 
-// isolated lets a browser reach only the server. It also keeps the links of containers away from it: when one comes or
+// isolated lets a browser reach only the servers. It also keeps the links of containers away from it: when one comes or
 // goes, Chromium gives up all that it loads.
-func isolated(t *testing.T, server string) chromedp.ExecAllocatorOption {
+func isolated(t *testing.T, servers []string) chromedp.ExecAllocatorOption {
 	t.Helper()
-	network, err := hosts.Isolate(server)
+	network, err := hosts.Isolate(servers...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +109,8 @@ func (b *Browser) hear(event any) {
 	problem := ""
 	switch e := event.(type) {
 	case *network.EventRequestWillBeSent:
-		if at, err := url.Parse(e.Request.URL); err == nil && at.Host != b.host && at.Host != "" {
+		if at, err := url.Parse(e.Request.URL); err == nil && at.Host != b.host && at.Host != "" &&
+			!slices.Contains(b.others, at.Host) {
 			problem = "the page asks " + e.Request.URL
 		}
 	case *runtime.EventExceptionThrown:

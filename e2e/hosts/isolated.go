@@ -9,15 +9,15 @@ import (
 	"os/exec"
 )
 
-// Isolated is a network for programs that reach one TCP address of the machine, and nothing else. No link comes or goes
-// in it, whatever happens on the machine. It ends with Close and its programs, also if this program is killed.
+// Isolated is a network for programs that reach some TCP addresses of the machine, and nothing else. No link comes or
+// goes in it, whatever happens on the machine. It ends with Close and its programs, also if this program is killed.
 type Isolated struct {
 	network *os.File
-	door    net.Listener
+	doors   []net.Listener
 }
 
-// Isolate makes a network in which programs reach an address under the same address.
-func Isolate(address string) (*Isolated, error) {
+// Isolate makes a network in which programs reach addresses under the same addresses.
+func Isolate(addresses ...string) (*Isolated, error) {
 	i := &Isolated{}
 	err := onThread(func() (err error) {
 		if err := lonelyNetwork(); err != nil {
@@ -26,22 +26,28 @@ func Isolate(address string) (*Isolated, error) {
 		if i.network, err = os.Open("/proc/thread-self/ns/net"); err != nil {
 			return err
 		}
-		if i.door, err = net.Listen("tcp", address); err != nil { // stays in this network
-			return errors.Join(err, i.network.Close())
+		for _, address := range addresses {
+			door, err := net.Listen("tcp", address) // stays in this network
+			if err != nil {
+				return errors.Join(err, i.Close())
+			}
+			i.doors = append(i.doors, door)
 		}
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("hosts: make a network that reaches %s: %w", address, err)
+		return nil, fmt.Errorf("hosts: make a network that reaches %s: %w", addresses, err)
 	}
-	go i.forward(address)
+	for n, door := range i.doors {
+		go i.forward(door, addresses[n])
+	}
 	return i, nil
 }
 
 // forward connects each connection from inside with the address outside, until Close.
-func (i *Isolated) forward(address string) {
+func (i *Isolated) forward(door net.Listener, address string) {
 	for {
-		inside, err := i.door.Accept()
+		inside, err := door.Accept()
 		if err != nil {
 			return
 		}
@@ -68,4 +74,10 @@ func (i *Isolated) Enter(cmd *exec.Cmd) {
 }
 
 // Close ends all ways out of the network.
-func (i *Isolated) Close() error { return errors.Join(i.door.Close(), i.network.Close()) }
+func (i *Isolated) Close() error {
+	err := i.network.Close()
+	for _, door := range i.doors {
+		err = errors.Join(err, door.Close())
+	}
+	return err
+}

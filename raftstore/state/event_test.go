@@ -29,7 +29,7 @@ var byMachines = []Command{
 	SetRecoveryKey{}, BeginLife{}, NoteBucket{}, BeginComeback{}, NoteComeback{}, // see testdata/recovery.txt
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},
 	GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{}, // see volume_test.go
-	PutRehearsal{},
+	PutRehearsal{}, RenewPerson{}, SweepLogins{},
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
 	ReportWireGuard{},
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go
@@ -86,6 +86,15 @@ func byUsers() []Command {
 		OpenPass{Pass: Pass{ID: "pass", Token: "t", Expires: time.Unix(1000, 0)}, Link: "link"},
 		EndPass{ID: "pass"},
 		DeleteToken{ID: "t"},
+		PutLoginProvider{Provider: LoginProvider{LoginProvider: api.LoginProvider{Issuer: "i", ClientID: "c", Console: "u"}}},
+		PutLoginRule{Rule: api.LoginRule{Name: "bob", Subject: "1", Role: api.RoleViewer}},
+		LogInPerson{Claims: Claims{Person: api.Person{Issuer: "i", Subject: "1"}}, Name: "bob", Token: "b", Hash: []byte("b"), Pass: Pass{ID: "b"}},
+		RemovePerson{Name: "bob"},
+		AdmitPerson{Name: "bob"},
+		PutLoginRule{Rule: api.LoginRule{Name: "ci", Role: api.RoleViewer, Jobs: &api.JobRule{Refs: []string{"r"}, Events: []string{"push"}}}},
+		LogInJob{Job: api.Job{Ref: "r", Event: "push"}, Token: "j", Hash: []byte("j")},
+		RemoveLoginRule{Name: "ci"},
+		RemoveLoginProvider{},
 		RemoveServer{ID: "s1"},
 		RaiseFormat{To: FormatFirst + 1},
 		CreateApp{App: api.App{Name: "blog"}},

@@ -67,12 +67,10 @@ func (cmd LogInJob) changeLogins(c *change) *api.Error {
 	t := grant(c.rulesOfJob(&cmd.Job))
 	t.ID, t.Name, t.Hash, t.Job = cmd.Token, cmd.NameOf(&c.View), cmd.Hash, &cmd.Job
 	t.Created, t.Expires = c.at, c.at.Add(JobLife)
+	t.Narrowed = int(c.index) // the job may have had this secret before, with the rights of a rule that is gone
 	old, known := c.Token(t.ID)
-	if known {
+	if known && t.covers(old) {
 		t.Created, t.Narrowed = old.Created, old.Narrowed
-		if !t.covers(old) {
-			t.Narrowed++
-		}
 	}
 	if !known || !slices.Equal(old.Rules, t.Rules) {
 		c.event("login.job", "", t.Name, cmd.Job.String()+", "+cmd.Job.Event+" on "+cmd.Job.Ref+" by "+cmd.Job.User+": "+

@@ -55,7 +55,8 @@ func (cmd PutLoginRule) changeLogins(c *change) *api.Error {
 		}
 	}
 	for other := range c.LoginRules() {
-		if a, b := r.Jobs, other.Jobs; a != nil && b != nil && other.Name != r.Name && a.Issuer == b.Issuer && a.Host != b.Host {
+		a, b := r.Jobs, other.Jobs
+		if a != nil && b != nil && other.Name != r.Name && a.Issuer == b.Issuer && a.Host != b.Host {
 			return api.Errorf(api.CodeConflict, "login rule %s has the issuer %s for jobs of %s; correct or remove it",
 				other.Name, b.Issuer, b.Host)
 		}

@@ -28,7 +28,7 @@ type Token struct {
 	Person *api.Person `json:",omitempty" since:"12"`
 	Job    *api.Job    `json:",omitempty" since:"12"`
 	Rules  []string    `json:",omitempty" since:"12"`
-	// Narrowed counts how often the token has lost rights. Streams that were opened before must end.
+	// Narrowed changes when the token loses rights. Streams that were opened before must end.
 	Narrowed int `json:",omitempty" since:"12"`
 }
 

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"crypto/rand"
 	"net/http"
 	"net/url"
@@ -15,6 +16,8 @@ const (
 	attemptLife = 10 * time.Minute
 	// returnMax limits the address to which a login leads, so that it fits a cookie.
 	returnMax = 1000
+	// buttonWait is how long the page for signing in waits for a rack without a leader.
+	buttonWait = 3 * time.Second
 )
 
 // routeLogins adds the pages that lead through the login provider. They need no pass.
@@ -34,7 +37,9 @@ type providerButton struct{ Host, URL string }
 // loginButton returns the button that signs a browser in and then opens a page; nil if the rack has no provider. It
 // leads to the one address of the console that the provider knows, because the cookie must be there.
 func (c *Console) loginButton(r *http.Request, to string) *providerButton {
-	p, err := c.anonymous().LoginProvider(r.Context())
+	ctx, cancel := context.WithTimeout(r.Context(), buttonWait)
+	defer cancel()
+	p, err := c.anonymous().LoginProvider(ctx)
 	if err != nil { // tokens work without it
 		return nil
 	}

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"slipway/api/client"
+	"slipway/e2e/virtual"
 )
 
 // In a deployment of hours, the token of 15 minutes never runs out, even if most renewals fail.
 func TestAJobKeepsItsLogin(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Hour+time.Second)
 		defer cancel()
 		tries, last := 0, time.Now()
