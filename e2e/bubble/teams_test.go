@@ -3,6 +3,8 @@ package bubble
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -65,6 +67,7 @@ func TestTeamsSeeAndReachOnlyTheirApps(t *testing.T) {
 		add(blue.Processes(r.ctx, client.ProcessFilter{}))
 		add(blue.Troubles(r.ctx, ""))
 		add(blue.Domains(r.ctx, ""))
+		r.must(nil, blue.Events(r.ctx, client.EventQuery{Past: true}, func(e api.Event) error { add(e, nil); return nil }))
 		if all := fmt.Sprintf("%+v", seen); !strings.Contains(all, "blog") || strings.Contains(all, "shop") ||
 			strings.Contains(all, "wiki") || strings.Contains(all, "Name:red") {
 			t.Errorf("blue sees %s", all)
@@ -101,6 +104,25 @@ func TestTeamsSeeAndReachOnlyTheirApps(t *testing.T) {
 		err = blue.Logs(ctx, api.LogQuery{App: "blog", Follow: true}, func([]api.LogLine) error { return nil })
 		moved.Wait()
 		r.fails(api.CodeDenied, "does not reach")(nil, err)
+	})
+}
+
+func TestTeamsInTheConvoxAPI(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		c := newConvox(r)
+		for _, name := range []api.TeamName{"red", "blue"} {
+			r.must(r.CreateTeam(r.ctx, api.Team{Name: name}))
+			_, secret, err := r.CreateToken(r.ctx, client.NewToken{Name: string(name), Role: api.RoleDeployer, Teams: []api.TeamName{name}})
+			r.must(nil, err)
+			c.tokens[string(name)] = secret
+		}
+		c.expect(ask{row: "POST /apps", as: "red", form: url.Values{"name": {"shop"}}, want: `"name":"shop"`})
+		if a, err := r.App(r.ctx, "shop"); err != nil || a.Team != "red" {
+			t.Errorf("%+v, %v", a, err)
+		}
+		c.expect(ask{row: "GET /apps", as: "red", want: `"name":"shop"`})
+		c.expect(ask{row: "GET /apps", as: "blue", want: `^\[\]`})
+		c.expect(ask{row: "GET /system/metrics", as: "blue", status: http.StatusForbidden, want: "only some apps"})
 	})
 }
 

@@ -37,3 +37,18 @@ func TestBuildsOfATeamNeedRoom(t *testing.T) {
 		t.Errorf("after a restart, the team reserves %+v", got)
 	}
 }
+
+// Previews and other apps are counted apart.
+func TestPreviewsHaveAQuotaOfTheirOwn(t *testing.T) {
+	s := newStory(t, FormatNewest)
+	s.do("ann", PutTeam{Team: api.Team{Name: "red", Quota: api.Quota{Apps: new(1), Previews: new(1)}}, New: true})
+	s.do("ann", CreateApp{App: api.App{Name: "shop", Team: "red"}})
+	s.do("rack", CreateApp{App: api.App{Name: "shop-1", Team: "red", Preview: &api.PreviewOf{}}})
+	second := CreateApp{App: api.App{Name: "shop-2", Team: "red", Preview: &api.PreviewOf{}}}
+	r := s.Apply(s.View().Index()+1, Entry{At: s.now, Command: second})
+	if r.Err == nil || !strings.Contains(r.Err.Message, "for previews is 1") {
+		t.Errorf("a second preview: %v", r.Err)
+	}
+	s.remove("shop-1")
+	s.do("rack", second)
+}
