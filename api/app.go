@@ -186,9 +186,6 @@ type Release struct {
 	Managed map[ResourceName]map[string]string `json:"managed,omitempty" since:"8"`
 	// Alerts are asked while the release is active.
 	Alerts []Alert `json:"alerts,omitzero" since:"12"`
-	// WasActive is the only field that changes: it is set when the release becomes active, if its app has a team. A
-	// rollback to it needs no room in the quota.
-	WasActive bool `json:"was_active,omitzero" since:"12"`
 }
 
 // ReleaseSecrets is the part of a release that is encrypted at rest.

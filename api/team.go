@@ -12,6 +12,8 @@ type Team struct {
 	Quota   Quota     `json:"quota"`
 	// Shares are the directories of NFS servers that its apps may mount, with all below them: "HOST:/DIRECTORY".
 	Shares []string `json:"shares,omitempty"`
+	// Privileged lets its services ask for ServiceSpec.Privileges, where the rack allows them.
+	Privileged bool `json:"privileged,omitempty"`
 }
 
 // Quota limits what the apps of a team reserve together. nil is no limit, unless the field says otherwise.

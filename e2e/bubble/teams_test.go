@@ -69,12 +69,17 @@ func TestTeamsSeeAndReachOnlyTheirApps(t *testing.T) {
 		add(blue.Domains(r.ctx, ""))
 		r.must(nil, blue.Events(r.ctx, client.EventQuery{Past: true}, func(e api.Event) error { add(e, nil); return nil }))
 		if all := fmt.Sprintf("%+v", seen); !strings.Contains(all, "blog") || strings.Contains(all, "shop") ||
-			strings.Contains(all, "wiki") || strings.Contains(all, "Name:red") {
+			strings.Contains(all, "wiki") || strings.Contains(all, ":red") {
 			t.Errorf("blue sees %s", all)
 		}
 		link, err := r.Link(r.ctx, "cache", "blog", "")
 		r.must(nil, err)
-		r.fails(api.CodeDenied, "closed")(blue.SetEnv(r.ctx, "blog", link))
+		r.fails(api.CodeDenied, "outside its team")(r.SetEnv(r.ctx, "blog", link))
+		succeeded(r, blue.set("blog", map[string]string{"EARLY": "memcached://resource-new.new.rack.local"}))
+		succeeded(r, red.deploy("new", "resources:\n  new:\n    type: memcached\n"))
+		if f.refuses("blog", "new", "resource-new") != isolation.ByTeam {
+			t.Error("a variable from before has opened the resource of another team")
+		}
 		r.fails(api.CodeDenied, "does not reach")(blue.App(r.ctx, "shop"))
 		r.fails(api.CodeDenied, "does not reach")(blue.CloneApp(r.ctx, "shop", "copy", time.Time{}))
 		r.fails(api.CodeDenied, "not for team")(blue.CreateTeamApp(r.ctx, "spy", "red"))
@@ -160,7 +165,13 @@ func TestTeamsStayWithinTheirQuota(t *testing.T) {
 
 		// At the limit and above it, a deployment has its extra copies, and a rollback passes.
 		succeeded(r, red.set("blog", map[string]string{"VERSION": "two"}))
+		r.must(red.Scale(r.ctx, "shop", "web", client.Scale{Memory: new(api.GiB)}))
 		r.must(r.SetTeam(r.ctx, api.Team{Name: "red", Quota: api.Quota{CPU: new(api.MilliCPU(100))}}))
+		r.fails(api.CodeExhausted, "with the scale that its services have now")(red.Rollback(r.ctx, "shop", string(first.Release)))
+		if newest, err := red.Release(r.ctx, "shop", ""); err != nil || newest.Status != "active" {
+			t.Errorf("the refused rollback has left a release: %+v, %v", newest, err)
+		}
+		r.must(red.Scale(r.ctx, "shop", "web", client.Scale{Reset: true}))
 		back, err := red.Rollback(r.ctx, "shop", string(first.Release))
 		r.must(nil, err)
 		succeeded(r, red.end("shop", back.ID))

@@ -104,7 +104,7 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	if err := c.checkIsolation(hasClosed(r)); err != nil {
 		return err
 	}
-	if err := c.checkDeployment(r, cmd.Repeats); err != nil {
+	if err := c.CheckRollback(r, cmd.Repeats); err != nil {
 		return err
 	}
 	hosts := c.hostsIn(r.ID)
@@ -181,9 +181,9 @@ func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
 			return err
 		}
 		c.settleTimers(a.Name, a.Release, d.Release)
+		c.noteReserved(&a, a.Release)
 		a.Release = d.Release
 		c.saveApp(a)
-		c.noteActive(&a)
 	}
 	if d.Status.Ended() {
 		c.settleHosts(c.hostsIn(d.Release, d.Previous), d.App)

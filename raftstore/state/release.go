@@ -185,6 +185,7 @@ func releaseKey(r *api.Release) string {
 func (c *change) eraseRelease(r *api.Release) {
 	drop(c, &c.releases, string(r.ID))
 	drop(c, &c.releasesOf, releaseKey(r))
+	drop(c, &c.hadReserved, string(r.ID))
 }
 
 func (c *change) createRelease(cmd CreateRelease) *api.Error {
@@ -199,7 +200,7 @@ func (c *change) createRelease(cmd CreateRelease) *api.Error {
 		return err
 	}
 	r := cmd.Release
-	r.Number, r.Created, r.WasActive = a.NextRelease, c.at, false
+	r.Number, r.Created = a.NextRelease, c.at
 	a.NextRelease++
 	c.saveApp(a)
 	c.saveRelease(r)

@@ -21,7 +21,7 @@ type (
 	}
 	// RemoveTeam removes a team without apps, and takes it from all tokens.
 	RemoveTeam struct{ Team api.TeamName }
-	// MoveApp gives an app to a team, if it fits the quota; "" takes it out of its team.
+	// MoveApp gives an app and its previews to a team, if they fit the quota; "" takes it out of its team.
 	MoveApp struct {
 		App  api.AppName
 		Team api.TeamName `json:",omitzero"`
@@ -42,6 +42,9 @@ func (v *View) Team(name api.TeamName) (*api.Team, bool) { return v.teams.Get(st
 // Teams iterates over all teams.
 func (v *View) Teams() iter.Seq[*api.Team] { return v.teams.Values("") }
 
+// HasTeams reports whether the rack has any team.
+func (v *View) HasTeams() bool { return v.teams.Len() > 0 }
+
 // AppsOf iterates over the apps of a team.
 func (v *View) AppsOf(team api.TeamName) iter.Seq[*api.App] {
 	return table.Joined(v.appsOf, string(team)+"/", v.apps)
@@ -49,7 +52,7 @@ func (v *View) AppsOf(team api.TeamName) iter.Seq[*api.App] {
 
 // TeamOf returns the team of an app; nil if it has none. It costs nothing in a rack without teams.
 func (v *View) TeamOf(app api.AppName) *api.Team {
-	if v.teams.Len() == 0 {
+	if !v.HasTeams() {
 		return nil
 	}
 	a, ok := v.App(app)
@@ -147,6 +150,9 @@ func teamSummary(t *api.Team) string {
 	if len(t.Shares) > 0 {
 		parts = append(parts, "NFS "+joined(t.Shares, " "))
 	}
+	if t.Privileged {
+		parts = append(parts, "privileged")
+	}
 	return strings.Join(parts, ", ")
 }
 
@@ -173,12 +179,40 @@ func (cmd RemoveTeam) changeTeam(c *change) *api.Error {
 		}
 	}
 	c.removeTeamFromRules(cmd.Team)
+	c.forgetTeam(cmd.Team)
 	for _, t := range slices.Collect(c.Tokens()) {
 		c.leaveTeam(t, cmd.Team)
 	}
 	drop(c, &c.teams, string(cmd.Team))
 	c.event("team.removed", "", string(cmd.Team), "")
 	return nil
+}
+
+// forgetTeam undoes noteTeam.
+func (c *change) forgetTeam(team api.TeamName) {
+	without := func(stored []appLife) (lives []appLife, changed bool) {
+		lives = slices.Clone(stored)
+		for i := range lives {
+			if lives[i].Team == team {
+				lives[i].Team, changed = "", true
+			}
+		}
+		return lives, changed
+	}
+	for _, stored := range slices.Collect(c.Tokens()) {
+		if lives, changed := without(stored.Lives); changed {
+			t := *stored
+			t.Lives = lives
+			c.saveToken(t)
+		}
+	}
+	for _, stored := range slices.Collect(c.LoginRules()) {
+		if lives, changed := without(stored.Lives); changed {
+			r := *stored
+			r.Lives = lives
+			put(c, &c.loginRules, r.Name, &r)
+		}
+	}
 }
 
 // leaveTeam takes a team from a token. One that is then for nothing is deleted, because it would be for all apps.
@@ -214,6 +248,18 @@ func (cmd MoveApp) changeTeam(c *change) *api.Error {
 	drop(c, &c.appsOf, before)
 	c.saveApp(a)
 	c.event("app.moved", a.Name, string(a.Name), message)
+	for _, d := range slices.Collect(c.Deployments(a.Name)) {
+		if _, noted := c.hadReserved.Get(string(d.Previous)); !noted {
+			c.noteReserved(&a, d.Previous)
+		}
+	}
+	for _, other := range slices.Collect(c.Apps()) {
+		if isPreview(other) && other.Preview.App == a.Name && !other.Deleting {
+			if err := (MoveApp{App: other.Name, Team: cmd.Team}).changeTeam(c); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 
@@ -231,7 +277,7 @@ func (c *change) admit(a *api.App) *api.Error {
 	}
 	for _, id := range []api.ReleaseID{a.Release, c.TargetRelease(a)} {
 		if r, ok := c.Release(id); ok {
-			if err := checkServices(t, r, nil); err != nil {
+			if err := checkServices(t, r, nil, nil); err != nil {
 				return err
 			}
 		}

@@ -126,48 +126,37 @@ func (v *View) CheckQuota(r *api.Release) *api.Error {
 		return nil
 	}
 	a, _ := v.App(r.App)
-	if err := checkServices(t, r, v.servicesIn(a.Release)); err != nil {
+	if err := checkServices(t, r, v.servicesIn(a.Release), v.servicesIn(a.Release)); err != nil {
 		return err
 	}
 	now := v.reservedByServices(a, v.servicesIn(v.TargetRelease(a)), nil)
 	return v.checkRoom(t, "app "+string(a.Name), less(v.reservedByServices(a, r.Services, nil), now))
 }
 
-// checkDeployment is CheckQuota, but a release that repeats one that has been active needs no room.
-func (v *View) checkDeployment(r *api.Release, repeats api.ReleaseID) *api.Error {
+// CheckRollback is CheckQuota for a release that repeats an earlier one. It needs no room if it reserves no more than
+// that one did when it was last active. It can be more, because the overrides of `slipway scale` stay.
+func (v *View) CheckRollback(r *api.Release, repeats api.ReleaseID) *api.Error {
 	t := v.TeamOf(r.App)
-	if t == nil || !v.WasActive(r.App, repeats) {
+	had, known := v.hadReserved.Get(string(repeats))
+	if t == nil || !known {
 		return v.CheckQuota(r)
 	}
 	a, _ := v.App(r.App)
-	for i := range r.Services {
-		if err := checkShares(t, r, &r.Services[i], specIn(v.servicesIn(a.Release), r.Services[i].Name)); err != nil {
-			return err
-		}
+	if err := checkServices(t, r, v.servicesIn(repeats), v.servicesIn(a.Release)); err != nil {
+		return err
 	}
-	return nil
+	now := v.reservedByServices(a, v.servicesIn(v.TargetRelease(a)), nil)
+	next := v.reservedByServices(a, r.Services, nil)
+	if most := larger(*had, now); larger(most, next) == most {
+		return nil
+	}
+	return v.checkRoom(t, "release "+string(repeats)+", with the scale that its services have now,", less(next, now))
 }
 
-// WasActive reports whether a release of an app is known to have been the active one.
-func (v *View) WasActive(app api.AppName, id api.ReleaseID) bool {
-	r, ok := v.Release(id)
-	if !ok || r.App != app {
-		return false
-	}
-	for d := range v.Deployments(app) {
-		if d.Previous == id || d.Release == id && d.Status == api.DeploySucceeded {
-			return true
-		}
-	}
-	return r.WasActive
-}
-
-// noteActive marks the active release of an app of a team: releases are kept longer than their deployments.
-func (c *change) noteActive(a *api.App) {
-	if stored, ok := c.Release(a.Release); ok && a.Team != "" && !stored.WasActive {
-		r := *stored
-		r.WasActive = true
-		c.saveRelease(r)
+// noteReserved records what the services of a release reserve, when the app of a team leaves it.
+func (c *change) noteReserved(a *api.App, id api.ReleaseID) {
+	if a.Team != "" && c.servicesIn(id) != nil {
+		put(c, &c.hadReserved, string(id), new(c.reservedByServices(&api.App{Name: a.Name}, c.servicesIn(id), nil)))
 	}
 }
 
@@ -222,7 +211,7 @@ func (v *View) checkProcess(p *api.Process) *api.Error {
 		if err := checkPool(t, spec, active); err != nil {
 			return err
 		}
-		if err := checkShares(t, r, spec, active); err != nil {
+		if err := checkAccess(t, r, spec, active); err != nil {
 			return err
 		}
 	}
@@ -269,11 +258,12 @@ func specIn(specs []api.ServiceSpec, name api.ServiceName) *api.ServiceSpec {
 	return nil
 }
 
-// checkServices returns an error if a release asks for what a team may not have. A service keeps what it has in active.
-func checkServices(t *api.Team, r *api.Release, active []api.ServiceSpec) *api.Error {
+// checkServices returns an error if a release asks for what a team may not have. A service keeps the priority and
+// the pool that it has in before, and the access that it has in active.
+func checkServices(t *api.Team, r *api.Release, before, active []api.ServiceSpec) *api.Error {
 	for i := range r.Services {
 		spec := &r.Services[i]
-		had := specIn(active, spec.Name)
+		had := specIn(before, spec.Name)
 		if most := t.Quota.PriorityMax(); spec.Priority > most && spec.Resource == "" && // the rack sets that of resources
 			(had == nil || spec.Priority > had.Priority) {
 			return api.Errorf(api.CodeExhausted, "service %s has priority %d, and the quota of team %s allows %d; "+
@@ -283,7 +273,7 @@ func checkServices(t *api.Team, r *api.Release, active []api.ServiceSpec) *api.E
 		if err := checkPool(t, spec, had); err != nil {
 			return err
 		}
-		if err := checkShares(t, r, spec, had); err != nil {
+		if err := checkAccess(t, r, spec, specIn(active, spec.Name)); err != nil {
 			return err
 		}
 	}
@@ -299,9 +289,15 @@ func checkPool(t *api.Team, spec, had *api.ServiceSpec) *api.Error {
 		"name one of these as its pool, or ask an admin", spec.Name, pool, t.Name, joined(t.Quota.Pools, ", "))
 }
 
-// checkShares returns an error if a service mounts a directory of an NFS server that is not its team's. A file system
-// that AWS holds for the app has the name of its resource as the server.
-func checkShares(t *api.Team, r *api.Release, spec, had *api.ServiceSpec) *api.Error {
+// checkAccess returns an error if a service asks for a privilege, or a directory of an NFS server, that its team does
+// not have. A file system that AWS holds for the app has the name of its resource as the server.
+func checkAccess(t *api.Team, r *api.Release, spec, had *api.ServiceSpec) *api.Error {
+	for _, asked := range spec.Privileges() {
+		if !t.Privileged && (had == nil || !slices.Contains(had.Privileges(), asked)) {
+			return api.Errorf(api.CodeConflict, "service %s asks for %s, and team %s has no privileges; "+
+				"remove it, or ask an admin for: slipway teams set %[3]s --privileged", spec.Name, asked, t.Name)
+		}
+	}
 	for _, share := range sharesOf(spec) {
 		server, _, _ := strings.Cut(share, ":")
 		below := func(dir string) bool { return strings.HasPrefix(share+"/", strings.TrimSuffix(dir, "/")+"/") }

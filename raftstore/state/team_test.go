@@ -50,5 +50,10 @@ func TestPreviewsHaveAQuotaOfTheirOwn(t *testing.T) {
 		t.Errorf("a second preview: %v", r.Err)
 	}
 	s.remove("shop-1")
+	second.App.Preview.App = "shop"
 	s.do("rack", second)
+	s.do("ann", MoveApp{App: "shop"})
+	if a, _ := s.View().App("shop-2"); a.Team != "" {
+		t.Errorf("the preview has stayed in team %s", a.Team)
+	}
 }

@@ -80,6 +80,11 @@ func (c *change) putToken(t Token) *api.Error {
 	if t.ID == "" || t.Name == "" || len(t.Hash) == 0 {
 		return api.Errorf(api.CodeInvalid, "a token needs an ID, a name and a secret")
 	}
+	for _, team := range t.Teams {
+		if _, err := c.team(team); err != nil {
+			return err
+		}
+	}
 	old, known := c.Token(t.ID)
 	for other := range c.Tokens() {
 		if other.Name == t.Name && other.ID != t.ID && api.UserRole(t.Role) {

@@ -26,6 +26,7 @@ type View struct {
 
 	apps         table.Table[*api.App]
 	teams        table.Table[*api.Team]
+	hadReserved  table.Table[*api.Reserved] // by release, see noteReserved
 	builds       table.Table[*api.Build]
 	releases     table.Table[*release]
 	deployments  table.Table[*api.Deployment]

@@ -94,7 +94,8 @@ func Shared(v *state.View, k api.ServiceKey) bool {
 	return ok && len(r.Services) == 1 && r.Services[0].Name == k.Service && r.Services[0].Resource != ""
 }
 
-// link adds to each shared resource that is closed the apps that have its URL.
+// link adds to each shared resource that is closed the apps that have its URL. Anybody can write a URL, so a link does
+// not lead into a team.
 func (r *Reader) link(v *state.View, p *isolation.Policy) (failed error) {
 	cached := r.targets
 	r.targets = make(map[api.ReleaseID][]api.ServiceKey, len(cached))
@@ -112,6 +113,9 @@ func (r *Reader) link(v *state.View, p *isolation.Policy) (failed error) {
 			r.targets[release.ID] = targets
 			for _, k := range targets {
 				to := p.Apps[k.App]
+				if to.Team != "" && to.Team != a.Team {
+					continue
+				}
 				if k.App != a.Name && p.ClosedBy(k) != isolation.None && Shared(v, k) && !slices.Contains(to.Linked, a.Name) {
 					to.Linked = append(to.Linked, a.Name)
 					p.Apps[k.App] = to

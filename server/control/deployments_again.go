@@ -88,6 +88,9 @@ func (s *Server) deployAgain(
 	if v.TeamOf(old.App) != nil {
 		repeats = old.ID
 	}
+	if err := v.CheckRollback(&release, repeats); err != nil { // or the release would stay, as the newest one
+		return nil, err
+	}
 	if _, err := s.propose(ctx, req, "release", state.CreateRelease{Release: release}); err != nil {
 		return nil, err
 	}

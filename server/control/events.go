@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -108,6 +109,10 @@ func (s *Server) includesEvent(ctx context.Context, v *state.View, r *pb.EventsR
 	case e.Type == "app.purged": // another app may have the name by now
 		_, limited := s.limitedToken(ctx, v)
 		return !limited && s.cfg.Callers.Visible(ctx, e.App)
+	case strings.HasPrefix(e.Type, "team."):
+		t, limited := s.limitedToken(ctx, v)
+		team, exists := v.Team(api.TeamName(e.Object))
+		return !limited || exists && slices.Contains(t.Teams, team.Name) && !e.At.Before(team.Created)
 	case e.App != "":
 		return s.spans(ctx, v, e.App).Contain(e.At)
 	}

@@ -174,7 +174,9 @@ func refusal(c *api.Call) string {
 // Otherwise everybody could allow their own app.
 func (s *Server) checkClosedLinks(ctx context.Context, v *state.View, app api.AppName, set map[string]string) error {
 	for _, k := range callers.Targets(set) {
-		if !callers.Shared(v, k) || s.cfg.Callers.Visible(ctx, k.App) {
+		team := v.TeamOf(k.App)
+		foreign := team != nil && team != v.TeamOf(app)
+		if !callers.Shared(v, k) || !foreign && s.cfg.Callers.Visible(ctx, k.App) {
 			continue
 		}
 		p, err := s.policy(v)
@@ -186,6 +188,10 @@ func (s *Server) checkClosedLinks(ctx context.Context, v *state.View, app api.Ap
 			return err
 		}
 		if p.ClosedBy(k) != isolation.None && p.Refuses(app, k) != isolation.None && !slices.Contains(using, app) {
+			if foreign {
+				return api.Errorf(api.CodeDenied, "a variable leads to resource %s, which is closed to apps outside its team; "+
+					"that team can list %s under allow of the resource", k.App, app)
+			}
 			return api.Errorf(api.CodeDenied, "a variable leads to resource %s, which is closed, and your token cannot "+
 				"access it; ask an admin: slipway rack resources link %[1]s -a %s", k.App, app)
 		}

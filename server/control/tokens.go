@@ -216,6 +216,9 @@ func tokenInfo(t *state.Token) api.Token {
 func (s *Server) limitedToken(ctx context.Context, v *state.View) (*state.Token, bool) {
 	id, _, _ := s.cfg.Callers.Pass(ctx)
 	t, ok := v.Token(id)
+	if !ok && id != "" && v.HasTeams() && !s.cfg.Callers.Visible(ctx, "") { // it was limited, and has just been revoked
+		return &state.Token{Name: s.cfg.Callers.Actor(ctx), Teams: []api.TeamName{"(none)"}}, true
+	}
 	return t, ok && t.Limited()
 }
 

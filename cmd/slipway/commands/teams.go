@@ -31,7 +31,7 @@ func (s CLI) teamsCommand() *cobra.Command {
 			Long: "Show the quota of a team, and what each of its apps reserves.", Example: "  slipway teams info shop",
 			Run: s.teamInfo}),
 		s.putTeamCommand(shell.Command{Use: "create TEAM", Short: "Create a team",
-			Long:    "Create a team. What you leave out has no limit, except priority, series and NFS.",
+			Long:    "Create a team. What you leave out has no limit, except priority, series, NFS and privileges.",
 			Example: "  slipway teams create shop --cpu 4000 --memory 8GiB --apps 10"}, true),
 		s.putTeamCommand(shell.Command{Use: "set TEAM", Short: "Change the quota of a team",
 			Long: "Change the quota of a team. What you leave out stays, and none brings the default back. A lower quota\n" +
@@ -85,6 +85,7 @@ func (s CLI) putTeamCommand(about shell.Command, create bool) *cobra.Command {
 	f.String("series", "", "metric series that each node keeps for it in an hour (default 5000)")
 	f.StringArray("pool", nil, "pool that it may use; may be repeated (default: all)")
 	f.StringArray("nfs", nil, "NFS directory that it may mount, HOST:/DIRECTORY; may be repeated (default: none)")
+	f.Bool("privileged", false, "let its services ask for privileges, where the rack allows them")
 	return c
 }
 
@@ -93,6 +94,9 @@ func setQuota(t *api.Team, flags *pflag.FlagSet) error {
 	q := &t.Quota
 	setList(&q.Pools, flags, "pool")
 	setList(&t.Shares, flags, "nfs")
+	if flags.Changed("privileged") {
+		t.Privileged, _ = flags.GetBool("privileged") // the flag has this type
+	}
 	for _, err := range []error{
 		setLimit(&q.CPU, flags, "cpu", wholeNumber), setLimit(&q.Memory, flags, "memory", quotaSize),
 		setLimit(&q.Disk, flags, "disk", quotaSize), setLimit(&q.GPUs, flags, "gpus", wholeNumber),
@@ -198,7 +202,7 @@ func (s CLI) teamInfo(ctx context.Context, args []string) error {
 			"Disk", ofLimit(r.Disk, q.Disk), "GPUs", ofLimit(r.GPUs, q.GPUs),
 			"Priority", fmt.Sprint("up to ", q.PriorityMax()), "Series", fmt.Sprint(q.SeriesMax(), " on each node"),
 			"Pools", strings.Trim(fmt.Sprint(q.Pools), "[]"), "NFS", strings.Join(t.Shares, " "),
-			"Over", strings.Join(t.Over, "; "))
+			"Privileges", map[bool]string{true: "allowed"}[t.Privileged], "Over", strings.Join(t.Over, "; "))
 		if err != nil || len(t.Apps) == 0 {
 			return err
 		}
