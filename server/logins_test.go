@@ -203,7 +203,7 @@ func TestStrangersWriteNothing(t *testing.T) {
 	for range rounds {
 		eve := issuer.Person("eve", "<b>guests</b>")
 		r.signIn(eve, 403, "&lt;b&gt;guests")
-		r.refused("no rule", second(nobody.DeviceLogin(ctx, r.approve(eve, 403, "No rule").Request)), "no rule")
+		r.refused("no rule", second(nobody.DeviceLogin(ctx, r.approve(eve, 403, "No rule").Request)), "the browser says why")
 		d, err := nobody.BeginDeviceLogin(ctx, "eve")
 		r.must(err)
 		r.open(cookies{}, "/console/device", url.Values{"request": {d.Request}, "deny": {"1"}}, 200, "denied")
@@ -235,7 +235,8 @@ func TestALoginMintsNothing(t *testing.T) {
 	t.Parallel()
 	r, ctx := oneLoginRack(t), t.Context()
 	ann := issuer.Person("ann", "ops")
-	cli := r.as(r.approve(ann, 200, "role admin").Secret)
+	d := r.approve(ann, 200, "role admin")
+	cli := r.as(d.Secret)
 	_, _, err := cli.CreateToken(ctx, client.NewToken{Name: "mine", Role: api.RoleViewer})
 	r.refused("a token", err, "slipwayd admin-token")
 	r.refused("a rule", second(cli.PutLoginRule(ctx, api.LoginRule{Name: "me", Subject: ann.Subject, Role: "admin"})), "outlast")
@@ -248,6 +249,9 @@ func TestALoginMintsNothing(t *testing.T) {
 	r.must(second(r.as(pass.Secret).Tokens(ctx)))
 	r.must(cli.SignOut(ctx))
 	r.refused("the CLI after its logout", second(cli.Caller(ctx)), "slipway login")
+	jar := cookies{}
+	again := r.open(jar, "/console/device", url.Values{"request": {d.Request}}, 200, "")
+	r.open(jar, r.Visit(again, ann).String(), nil, 409, "approved already")
 	r.refused("its browser", second(r.as(pass.Secret).Caller(ctx)), "has ended")
 
 	job, err := r.as("").LogInJob(ctx, r.Sign(r.GitHub(logins.Audience(r.all[0].store.View())), nil))
@@ -295,6 +299,9 @@ func TestLoginsFollowTheProvider(t *testing.T) {
 	if len(streams["stays"]) > 0 {
 		t.Errorf("the stream of somebody else has ended: %v", <-streams["stays"])
 	}
+	if who, err := racks["stays"].Caller(ctx); err != nil || time.Until(who.Expires) <= state.ClaimsLife {
+		t.Errorf("the renewal has not extended %+v: %v", who, err)
+	}
 	r.signIn(people["removed"], 403, "slipway logins admit removed@example.com")
 	r.must(r.admin.AdmitPerson(ctx, "removed@example.com"))
 	r.signIn(people["removed"], 303, "")
@@ -312,6 +319,13 @@ func TestLoginsWithoutTheProvider(t *testing.T) {
 	r.refused("refused", second(cli.Caller(ctx)), "slipway login")
 
 	cli = r.as(r.approve(ann, 200, "").Secret)
+	for _, session := range r.SessionStore.Store {
+		session.Scopes = []string{"profile"} // no ID token any more, and a user info without groups
+	}
+	if err := r.renew(logins.RenewAfter); err == nil || !strings.Contains(err.Error(), "without an ID token") {
+		t.Errorf("a renewal that says nothing of groups: %v", err)
+	}
+	r.must(second(cli.Tokens(ctx)))
 	r.must(r.Server.Close())
 	if err := r.renew(state.ClaimsLife - time.Minute); err == nil || !strings.Contains(err.Error(), "cannot ask") {
 		t.Errorf("a renewal without the provider: %v", err)

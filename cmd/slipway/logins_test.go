@@ -53,7 +53,7 @@ func TestLoginThroughAProvider(t *testing.T) {
 		_, _ = browser.FinishLogin(t.Context(), seed, request, back.Get("state"), back.Get("code")) // the CLI tells
 		return j.end(t), j.out.String()
 	}
-	if code, out := logIn("guests"); code != 5 || !strings.Contains(out, `groups ["guests"]`) {
+	if code, out := logIn("guests"); code != 5 || !strings.Contains(out, "the browser says why") || strings.Contains(out, "guests") {
 		t.Errorf("without a rule: %d\n%s", code, out)
 	}
 	if code, out := logIn("dev"); code != 0 || !strings.Contains(out, "as ann@example.com (deployer of hello)") {

@@ -32,6 +32,8 @@ type Person struct {
 const (
 	// ClaimsLife is how long the token of a person works after the provider has last confirmed the claims.
 	ClaimsLife = 12 * time.Hour
+	// DeviceLife is how long a person has to approve a device login.
+	DeviceLife = 10 * time.Minute
 	// personKept is how long a name stays with a person who does not log in: as long as the audit log has it.
 	personKept = 400 * 24 * time.Hour
 	peopleMax  = 10_000
@@ -50,13 +52,15 @@ type (
 		Pass   Pass
 	}
 	// RenewPerson stores the provider's answer to a refresh token. Checked is that of the person before the question.
-	// Refused ends the person's logins. Without that and without Claims, only the refresh token is replaced.
+	// Refused ends the person's logins, and Same confirms the stored claims. Without these and without Claims, only the
+	// refresh token is replaced.
 	RenewPerson struct {
 		Person  api.Person
 		Checked time.Time
 		Claims  *Claims `json:",omitempty"`
 		Sealed  []byte  `json:",omitempty"`
 		Refused bool    `json:",omitempty"`
+		Same    bool    `json:",omitempty"`
 	}
 	// RemovePerson ends the logins of a person, and refuses new ones.
 	RemovePerson struct{ Name string }
@@ -80,10 +84,16 @@ func (v *View) People() iter.Seq[*Person] { return v.people.Values("") }
 
 func (c *change) savePerson(p Person) { put(c, &c.people, personKey(p.Person), &p) }
 
+// Approved reports whether the device login for a pass was approved, even if the pass has ended since.
+func (v *View) Approved(pass string) bool {
+	_, open := v.Pass(pass)
+	_, recent := v.devices.Get(pass)
+	return open || recent
+}
+
 // Check returns why Apply would refuse the login. Servers ask first, so that strangers write nothing into the log.
 func (cmd LogInPerson) Check(v *View) *api.Error {
 	p, known := v.Person(cmd.Claims.Person)
-	_, used := v.Pass(cmd.Pass.ID)
 	switch provider, ok := v.LoginProvider(); {
 	case !ok || provider.Issuer != cmd.Claims.Issuer:
 		return api.Errorf(api.CodeConflict, "the login provider of the rack has changed; log in again")
@@ -96,7 +106,7 @@ func (cmd LogInPerson) Check(v *View) *api.Error {
 			cmd.Claims.Domain, cmd.Claims.Groups[:min(len(cmd.Claims.Groups), 20)])
 	case !known && v.people.Len() >= peopleMax:
 		return api.Errorf(api.CodeExhausted, "the rack knows %d people, the limit; ask an admin for a token", peopleMax)
-	case used:
+	case v.Approved(cmd.Pass.ID):
 		return api.Errorf(api.CodeConflict, "this login was approved already; for another one, run: slipway login")
 	}
 	return nil
@@ -153,7 +163,9 @@ func (cmd LogInPerson) changeLogins(c *change) *api.Error {
 	p.Token, t.Expires = t.ID, c.at.Add(ClaimsLife)
 	c.regrant(p, t)
 	pass := cmd.Pass
-	pass.Token = t.ID
+	if pass.Token = t.ID; pass.Device != "" {
+		put(c, &c.devices, pass.ID, new(c.at))
+	}
 	stored, _ := c.Token(t.ID)
 	c.event("login.person", "", p.Name, "subject "+p.Subject+" of "+p.Issuer+": "+tokenSummary(stored))
 	return c.changePasses(OpenPass{Pass: pass})
@@ -168,6 +180,9 @@ func (cmd RenewPerson) changeLogins(c *change) *api.Error {
 	t, ok := c.Token(p.Token)
 	if len(cmd.Sealed) > 0 {
 		p.Sealed = cmd.Sealed
+	}
+	if cmd.Same {
+		cmd.Claims = &stored.Claims
 	}
 	switch {
 	case !ok || !c.at.Before(t.Expires):

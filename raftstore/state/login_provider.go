@@ -47,6 +47,9 @@ func (cmd PutLoginProvider) changeLogins(c *change) *api.Error {
 	c.event("login.provider-set", "", p.Issuer, "client "+p.ClientID+", console "+p.Console)
 	if old, ok := c.LoginProvider(); ok && (old.Issuer != p.Issuer || old.ClientID != p.ClientID) {
 		c.logOutAll("the provider was replaced")
+		if old.Issuer != p.Issuer {
+			c.removeSubjectRules()
+		}
 	}
 	put(c, &c.login, "provider", &p)
 	return nil
@@ -59,6 +62,7 @@ func (RemoveLoginProvider) changeLogins(c *change) *api.Error {
 	}
 	c.event("login.provider-removed", "", p.Issuer, "")
 	c.logOutAll("the provider was removed")
+	c.removeSubjectRules()
 	drop(c, &c.login, "provider")
 	return nil
 }
@@ -66,6 +70,14 @@ func (RemoveLoginProvider) changeLogins(c *change) *api.Error {
 func (c *change) logOutAll(why string) {
 	for _, p := range slices.Collect(c.People()) {
 		c.logOut(*p, why)
+	}
+}
+
+// removeSubjectRules removes the rules for single people. At another issuer, their subjects are other people.
+func (c *change) removeSubjectRules() {
+	for _, r := range c.rulesFor(func(r *LoginRule) bool { return r.Subject != "" }) {
+		drop(c, &c.loginRules, r.Name)
+		c.event("login.rule-removed", "", r.Name, r.Who())
 	}
 }
 
@@ -96,7 +108,17 @@ func (v *View) staleLogins(now time.Time) (ended, forgotten []*Person, jobs []*T
 // HasStaleLogins reports whether SweepLogins would remove something.
 func (v *View) HasStaleLogins(now time.Time) bool {
 	ended, forgotten, jobs := v.staleLogins(now)
-	return len(ended)+len(forgotten)+len(jobs) > 0
+	return len(ended)+len(forgotten)+len(jobs)+len(v.staleDevices(now)) > 0
+}
+
+// staleDevices returns the approved device logins whose links have expired.
+func (v *View) staleDevices(now time.Time) (passes []string) {
+	for pass, approved := range v.devices.All("") {
+		if now.Sub(*approved) > 2*DeviceLife { // the clocks of leaders differ
+			passes = append(passes, pass)
+		}
+	}
+	return passes
 }
 
 func (SweepLogins) changeLogins(c *change) *api.Error {
@@ -106,6 +128,9 @@ func (SweepLogins) changeLogins(c *change) *api.Error {
 	}
 	for _, p := range forgotten {
 		drop(c, &c.people, personKey(p.Person))
+	}
+	for _, pass := range c.staleDevices(c.at) {
+		drop(c, &c.devices, pass)
 	}
 	for _, t := range jobs {
 		c.eraseToken(t)

@@ -42,6 +42,9 @@ func (cmd PutLoginRule) changeLogins(c *change) *api.Error {
 		return api.Errorf(api.CodeExhausted,
 			"the rack has %d login rules, the limit; remove one: slipway logins rules remove NAME", loginRulesMax)
 	}
+	if _, ok := c.LoginProvider(); !ok && r.Subject != "" {
+		return NoLoginProvider()
+	}
 	for _, name := range r.Apps {
 		a, ok := c.App(name)
 		if !ok {
@@ -81,14 +84,18 @@ func (cmd RemoveLoginRule) changeLogins(c *change) *api.Error {
 
 // followRule makes the tokens of people and jobs agree with a rule that has changed.
 func (c *change) followRule(name string) {
-	for _, p := range slices.Collect(c.People()) {
-		if t, ok := c.Token(p.Token); ok {
-			c.regrant(*p, *t)
-		}
-	}
+	c.regrantAll()
 	for _, t := range slices.Collect(c.Tokens()) {
 		if t.Job != nil && slices.Contains(t.Rules, name) {
 			c.eraseToken(t)
+		}
+	}
+}
+
+func (c *change) regrantAll() {
+	for _, p := range slices.Collect(c.People()) {
+		if t, ok := c.Token(p.Token); ok {
+			c.regrant(*p, *t)
 		}
 	}
 }
@@ -103,6 +110,7 @@ func (c *change) bindRules(by *Token, a *api.App) {
 			})
 			r.Lives = append(r.Lives, lifeOf(a))
 			put(c, &c.loginRules, name, &r)
+			c.regrantAll()
 		}
 	}
 }

@@ -79,6 +79,7 @@ func (c *change) stored() []stored {
 		plain(c, "login_provider", &c.login),
 		plain(c, "login_rule", &c.loginRules),
 		plain(c, "person", &c.people),
+		plain(c, "device_login", &c.devices),
 		plain(c, "removed", &c.removed),
 		plain(c, "server", &c.servers),
 		plain(c, "authority", &c.authorities),

@@ -92,6 +92,9 @@ func (c *change) putToken(t Token) *api.Error {
 				"token %q exists already; choose another name, or delete it first: slipway tokens delete %s", t.Name, t.Name)
 		}
 	}
+	if _, missing := c.personNamed(t.Name); missing == nil && api.UserRole(t.Role) {
+		return api.Errorf(api.CodeConflict, "a person who logs in has the name %q; choose another one", t.Name)
+	}
 	if known && permanentAdmin(old) && !permanentAdmin(&t) && c.lastPermanentAdmin(old) {
 		return lastAdmin(old)
 	}

@@ -44,7 +44,8 @@ type View struct {
 	passes       table.Table[*Pass]
 	login        table.Table[*LoginProvider] // one or none
 	loginRules   table.Table[*LoginRule]
-	people       table.Table[*Person] // by personKey
+	people       table.Table[*Person]    // by personKey
+	devices      table.Table[*time.Time] // when device logins were approved, by pass
 	removed      table.Table[*Removal]
 	servers      table.Table[*api.Server]
 	authorities  table.Table[*Authority]

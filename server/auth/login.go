@@ -49,6 +49,14 @@ func (g *Guard) stillAllowed(ctx context.Context, r rule) (Identity, error) {
 	return now, err
 }
 
+// unknown returns the error for a secret that the rack does not have.
+func unknown(v *state.View) error {
+	if _, ok := v.LoginProvider(); ok {
+		return api.Errorf(api.CodeDenied, "the token is not known to this rack, or its login has ended; run: slipway login")
+	}
+	return api.Errorf(api.CodeDenied, "the token is not known to this rack; ask an admin for one and run: slipway login")
+}
+
 // expired returns the error for a token that has expired.
 func expired(t *state.Token) error {
 	switch {

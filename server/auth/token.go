@@ -147,8 +147,7 @@ func (g *Guard) Identify(secret string) (Identity, error) {
 		}
 	}
 	if !ok || subtle.ConstantTimeCompare(t.Hash, hash) != 1 {
-		return Identity{}, api.Errorf(api.CodeDenied,
-			"the token is not known to this rack; ask an admin for one and run: slipway login")
+		return Identity{}, unknown(v)
 	}
 	return g.owner(t)
 }

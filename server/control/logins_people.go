@@ -91,7 +91,8 @@ func (s *Server) FinishLogin(ctx context.Context, r *pb.FinishLoginRequest) (*pb
 	}
 	t, err := s.logIn(ctx, answer, pass)
 	if api.CodeOf(err) == api.CodeDenied && a.device.Pass != "" {
-		s.refusals.Add(a.device, err.Error())
+		// Whoever has the link can read this, so it has nothing about the person.
+		s.refusals.Add(a.device, "the rack does not let this person in, and the browser says why")
 	}
 	if err != nil {
 		return nil, pb.Error(err)
@@ -148,7 +149,7 @@ func (s *Server) deviceLogin(ctx context.Context, request string) (api.DeviceLog
 	}
 	info := api.DeviceLogin{From: d.From, Code: d.Code(), Expires: d.Expires, Request: request,
 		URL: p.Console + "/console/device?request=" + request}
-	if _, info.Approved = v.Pass(d.Pass); info.Approved {
+	if info.Approved = v.Approved(d.Pass); info.Approved {
 		return info, nil
 	}
 	return info, s.refusals.Check(d, s.cfg.Now())

@@ -15,9 +15,10 @@ import (
 
 // The limits of what is stored of a person or a job.
 const (
-	claimMax  = 255 // bytes
-	groupsMax = 1000
-	nameMax   = 58 // leaves room for a number, within the limit for names of tokens
+	claimMax   = 255 // bytes
+	groupsMax  = 1000
+	groupsSize = 40 << 10 // bytes of all groups; 1,000 UUIDs fit
+	nameMax    = 58       // leaves room for a number, within the limit for names of tokens
 )
 
 // claims are the payload of an ID token, or a user info.
@@ -79,9 +80,9 @@ func (c claims) person(p api.LoginProvider) (Answer, error) {
 				"slipway logins provider --groups-claim", p.GroupsClaim)
 		}
 	}
-	if len(groups) > groupsMax {
-		return Answer{}, api.Errorf(api.CodeExhausted, "the provider has sent %d groups, the limit is %d; ask its admin "+
-			"to send only those that the rack needs", len(groups), groupsMax)
+	if len(groups) > groupsMax || len(strings.Join(groups, "")) > groupsSize {
+		return Answer{}, api.Errorf(api.CodeExhausted, "the provider has sent %d groups, the limit is %d with 40 KiB; "+
+			"ask its admin to send only those that the rack needs", len(groups), groupsMax)
 	}
 	slices.Sort(groups)
 	a.Claims.Groups = slices.DeleteFunc(slices.Compact(groups), func(g string) bool { return g == "" || !plain(g) })

@@ -13,11 +13,10 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 )
 
 const (
-	// deviceLife is how long a person has to approve a device login.
-	deviceLife = 10 * time.Minute
 	fromMax    = 48  // bytes
 	requestMax = 200 // bytes
 	sealSize   = 16  // bytes
@@ -41,7 +40,7 @@ func NewDeviceRequest(keys Keys, hash []byte, from string, now time.Time) string
 	if from = notInFrom.ReplaceAllString(from[:min(len(from), fromMax)], "-"); from == "" {
 		from = "unknown"
 	}
-	body := append(binary.BigEndian.AppendUint32(slices.Clone(hash), uint32(now.Add(deviceLife).Unix())), from...)
+	body := append(binary.BigEndian.AppendUint32(slices.Clone(hash), uint32(now.Add(state.DeviceLife).Unix())), from...)
 	return base64.RawURLEncoding.EncodeToString(append(body, sealOf(keys, body)...))
 }
 

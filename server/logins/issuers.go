@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/time/rate"
 
 	"slipway/api"
 )
@@ -24,8 +25,8 @@ const (
 	documentAge = 10 * time.Second
 	// TextMax limits an ID token and an authorisation code, in bytes.
 	TextMax = 16 << 10
-	// exchangesMax limits the codes that are being exchanged at once. Anybody can send one.
-	exchangesMax = 32
+	// These limit how many codes the provider gets: anybody can make one up.
+	exchangesPerSecond, exchangesBurst = 10, 200
 )
 
 // algorithms are the accepted signatures. All have public keys, and "none" is not among them.
@@ -36,7 +37,7 @@ var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.P
 type Issuers struct {
 	client    *http.Client
 	now       func() time.Time
-	exchanges chan struct{}
+	exchanges *rate.Limiter
 
 	mu    sync.Mutex
 	known map[string]*discovery
@@ -51,7 +52,8 @@ type discovery struct {
 
 // NewIssuers returns Issuers that knows none yet.
 func NewIssuers(now func() time.Time) *Issuers {
-	return &Issuers{now: now, known: map[string]*discovery{}, exchanges: make(chan struct{}, exchangesMax),
+	return &Issuers{now: now, known: map[string]*discovery{},
+		exchanges: rate.NewLimiter(exchangesPerSecond, exchangesBurst),
 		client: &http.Client{Timeout: askMax, Transport: &transport{now: now, documents: map[string]*document{}},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 }

@@ -160,6 +160,11 @@ func (c changed) Claims(scope []string, base *mockoidc.IDTokenClaims) (jwt.Claim
 	return all, err
 }
 
+func (c changed) Userinfo(scope []string) ([]byte, error) {
+	text, err := c.MockUser.Userinfo(scope)
+	return append([]byte(`{"email_verified":true,`), text[1:]...), err
+}
+
 func TestCodeFlow(t *testing.T) {
 	i, s := issuer.Start(t), NewIssuers(time.Now)
 	c := Client{i.Provider("https://rack.test"), i.ClientSecret}
@@ -174,7 +179,8 @@ func TestCodeFlow(t *testing.T) {
 	finish := func(c Client, a Attempt, back url.Values) (Answer, error) {
 		return s.Finish(t.Context(), c, a, back.Get("state"), back.Get("code"))
 	}
-	for name, with := range map[string]issuer.Claims{"groups in the token": nil, "in the user info": {"groups": nil}} {
+	for name, with := range map[string]issuer.Claims{"groups in the token": nil, "in the user info": {"groups": nil},
+		"the address in the user info": {"email": nil, "email_verified": nil}} {
 		back := visit(with)
 		got, err := finish(c, a, back)
 		if err != nil || got.Refresh == "" ||
@@ -203,6 +209,15 @@ func TestCodeFlow(t *testing.T) {
 	if says(t, "a wrong secret", err, "invalid_client"); strings.Contains(err.Error(), "wrong-secret") {
 		t.Errorf("the error has the secret: %v", err)
 	}
+	now := time.Now()
+	s.now = func() time.Time { return now }
+	for range exchangesBurst + 1 {
+		_, err = s.Finish(t.Context(), c, a, a.state, "made-up")
+	}
+	says(t, "made-up codes without end", err, "too many people")
+	now = now.Add(time.Second)
+	_, err = finish(c, a, visit(nil))
+	says(t, "a second later", err, "")
 }
 
 func TestClaimsOfPeople(t *testing.T) {
@@ -253,8 +268,8 @@ func TestDevices(t *testing.T) {
 		says(t, "a part", err, "a part of it is missing")
 	}
 	var r Refusals
-	says(t, "in time", r.Check(d, now.Add(deviceLife-time.Second)), "")
-	says(t, "late", r.Check(d, now.Add(deviceLife)), "within ten minutes")
+	says(t, "in time", r.Check(d, now.Add(state.DeviceLife-time.Second)), "")
+	says(t, "late", r.Check(d, now.Add(state.DeviceLife)), "within ten minutes")
 	r.Add(d, "no")
 	says(t, "denied", r.Check(d, now), "refused: no")
 	for n := range 3 * refusalsMax {
@@ -281,7 +296,9 @@ func TestBadSettings(t *testing.T) {
 		"by its numeric ID":   {Role: "viewer", Jobs: jobs("", "", main)},
 		"1 to 100 branches":   {Role: "viewer", Jobs: jobs("1", "")},
 		"refs/tags/v*":        {Role: "viewer", Jobs: jobs("1", "", "refs/heads/[")},
-		"https://":            {Role: "viewer", Jobs: jobs("1", "http://id.example.com", main)},
+		"strangers can start": {Role: "viewer", Jobs: &api.JobRule{Host: api.JobGitHub, RepositoryID: "1", Refs: []string{main},
+			Events: []string{"pull_request_target"}}},
+		"https://": {Role: "viewer", Jobs: jobs("1", "http://id.example.com", main)},
 	} {
 		r.Name = "r"
 		_, err := Rule(r)

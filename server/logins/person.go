@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"errors"
+	"slices"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
@@ -42,6 +43,8 @@ type Answer struct {
 	Claims  state.Claims
 	Name    string // for the audit log
 	Refresh string // "" if the provider gave no refresh token
+	// groupsUnsaid and domainUnsaid mean that a renewal had no ID token, and the user info lacks the claim.
+	groupsUnsaid, domainUnsaid bool
 }
 
 func (c Client) config(i *discovery) *oauth2.Config {
@@ -66,10 +69,7 @@ func (s *Issuers) Finish(ctx context.Context, c Client, a Attempt, returned, cod
 	if subtle.ConstantTimeCompare([]byte(returned), []byte(a.state)) != 1 || code == "" || len(code) > TextMax {
 		return Answer{}, api.Errorf(api.CodeDenied, "this is not the login that this browser has begun last; begin again")
 	}
-	select {
-	case s.exchanges <- struct{}{}:
-		defer func() { <-s.exchanges }()
-	default:
+	if !s.exchanges.AllowN(s.now(), 1) {
 		return Answer{}, api.Errorf(api.CodeExhausted, "too many people are logging in right now; begin again")
 	}
 	i, err := s.find(ctx, c.Issuer)
@@ -134,14 +134,12 @@ func (s *Issuers) read(ctx context.Context, c Client, i *discovery, t *oauth2.To
 			return Answer{}, api.Errorf(api.CodeDenied, "the ID token is for another login or client; begin again")
 		}
 	}
-	if all.find(c.GroupsClaim) == nil && i.UserInfoEndpoint() != "" {
+	lacksEmail := slices.Contains(c.Scopes, "email") && (all["email"] == nil || all["email_verified"] == nil)
+	if (all.find(c.GroupsClaim) == nil || lacksEmail) && i.UserInfoEndpoint() != "" {
 		var more claims
 		info, err := i.UserInfo(ctx, oauth2.StaticTokenSource(t))
-		if err == nil {
-			err = info.Claims(&more)
-		}
-		if err != nil {
-			return Answer{}, away(c.Issuer, err)
+		if err != nil || info.Claims(&more) != nil { // the error has the answer, which may quote the access token
+			return Answer{}, away(c.Issuer, errors.New("it gives no user info"))
 		}
 		if all != nil && more.text("sub") != all.text("sub") {
 			return Answer{}, api.Errorf(api.CodeDenied, "the user info of the provider is about another person")
@@ -150,5 +148,7 @@ func (s *Issuers) read(ctx context.Context, c Client, i *discovery, t *oauth2.To
 	}
 	answer, err := all.person(c.LoginProvider)
 	answer.Refresh = t.RefreshToken
+	answer.groupsUnsaid = raw == "" && all.find(c.GroupsClaim) == nil
+	answer.domainUnsaid = raw == "" && all["email_verified"] == nil
 	return answer, err
 }

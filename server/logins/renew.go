@@ -3,7 +3,9 @@ package logins
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -98,9 +100,14 @@ func (r Renewer) renew(ctx context.Context, c Client, p *state.Person) error {
 			return err
 		}
 	}
+	if failed == nil && (answer.groupsUnsaid && len(p.Groups) > 0 || answer.domainUnsaid && p.Domain != "") {
+		failed = fmt.Errorf("the provider renews %s without an ID token, and its user info lacks claims", p.Name)
+	}
 	switch {
 	case errors.Is(failed, errRefused), failed == nil && answer.Claims.Person != p.Person:
 		cmd.Refused, failed = true, nil
+	case failed == nil && answer.Claims.Domain == p.Domain && slices.Equal(answer.Claims.Groups, p.Groups):
+		cmd.Same = true
 	case failed == nil:
 		cmd.Claims = &answer.Claims
 	case cmd.Sealed == nil:

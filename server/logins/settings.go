@@ -115,6 +115,8 @@ func jobRule(j api.JobRule) (_ api.JobRule, why string) {
 		return j, "it needs 1 to 100 branches, tags or refs, such as refs/heads/main or refs/tags/v*"
 	case !plainList(j.Events) || !plain(j.Environment):
 		return j, "an event or an environment is a line of at most 255 bytes"
+	case slices.Contains(j.Events, "pull_request_target"):
+		return j, "strangers can start pull_request_target, and it has the ref of the base branch; use another event"
 	case j.Unprotected && j.Host != api.JobGitLab:
 		return j, "only the rules for GitLab ask whether a ref is protected"
 	}

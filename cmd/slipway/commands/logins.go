@@ -115,7 +115,7 @@ func (s CLI) loginProviderCommand() *cobra.Command {
 	c.Flags().StringVar(&p.Console, "console", "", "where browsers reach the console (default: as slipway console does)")
 	c.AddCommand(s.NewCommand(shell.Command{
 		Use: "remove", Short: "Remove the provider", Example: "  slipway logins provider remove",
-		Long: "Remove the provider, and end the logins of all people. Rules, CI jobs and static tokens stay.",
+		Long: "Remove the provider, and end the logins of all people. Rules for a subject go too.",
 		Run: func(ctx context.Context, _ []string) error {
 			return s.changeLogins(ctx, "Removing the", "removed", "provider",
 				func(rack *client.Client, ctx context.Context, _ string) error { return rack.RemoveLoginProvider(ctx) })
