@@ -22,6 +22,8 @@ type App struct {
 	Volumes string `json:"volumes,omitempty" since:"3"`
 	// NextRelease is the number that the next release of the app gets, from 1.
 	NextRelease int `json:"next_release"`
+	// Pipeline has the gates of its deployments; nil for none.
+	Pipeline *Pipeline `json:"pipeline,omitempty" since:"12"`
 	// Pauses keep new requests from the app or some of its services, one for each.
 	Pauses *Pauses `json:"pauses,omitempty" since:"6"`
 	// Origin is the app that this one is a clone of; "" if it is none. Clones leave host names and ports to other apps,
@@ -102,6 +104,14 @@ type Build struct {
 	// one was requested with the build.
 	Release    ReleaseID    `json:"release,omitempty"`
 	Deployment DeploymentID `json:"deployment,omitempty"`
+	// Proposal is where that promotion waits instead, if the app has gates.
+	Proposal ProposalID `json:"proposal,omitempty" since:"12"`
+	// Authors are more names of those who have a part in the build, such as who pushed its commit. They cannot approve it.
+	Authors []string `json:"authors,omitempty" since:"12"`
+	// Promoted is the build of another app whose images it has; "" for none. Reads are the warnings about the variables
+	// that were read when these were built.
+	Promoted BuildID  `json:"promoted,omitempty" since:"12"`
+	Reads    []string `json:"reads,omitempty" since:"12"`
 }
 
 // Imported reports whether a build was created with its images, so that there is nothing to build.

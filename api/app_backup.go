@@ -17,6 +17,8 @@ type BackupSet struct {
 	Before BackupID `json:"before,omitempty" since:"12"`
 	// Clone is the app that it was made to fill. It is deleted when that is done.
 	Clone AppName `json:"clone,omitempty" since:"12"`
+	// Proposal is the proposal whose change it precedes.
+	Proposal ProposalID `json:"proposal,omitempty" since:"12"`
 }
 
 // AppBackupsKept is how many backups of a whole app are kept, and how many more that restores have made.

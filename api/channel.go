@@ -102,6 +102,7 @@ const (
 	MessageWorse      MessageType = "worse" // a trouble that was told has become urgent
 	MessageOver       MessageType = "over"
 	MessageDeployment MessageType = "deployment"
+	MessageProposal   MessageType = "proposal" // it waits for a person, or has failed
 	MessageTest       MessageType = "test"
 )
 
@@ -124,6 +125,8 @@ type Message struct {
 	// Deployment and Status are set in a message about a deployment.
 	Deployment DeploymentID     `json:"deployment,omitempty"`
 	Status     DeploymentStatus `json:"status,omitempty"`
+	// Proposal is set in a message about one.
+	Proposal ProposalID `json:"proposal,omitempty"`
 	// Evidence, Advice and Next are as in a Trouble, without the values of variables.
 	Evidence []string `json:"evidence,omitempty"`
 	Advice   string   `json:"advice,omitempty"`

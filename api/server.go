@@ -64,12 +64,13 @@ func (f Formats) String() string { return fmt.Sprintf("%d to %d", max(f.Oldest, 
 const (
 	RoleAdmin    = "admin"    // everything
 	RoleDeployer = "deployer" // everything inside its apps
+	RoleProposer = "proposer" // reads as a viewer, and proposes changes that a person must approve
 	RoleViewer   = "viewer"   // reads, without environment values
 )
 
 // UserRole reports whether tokens with the role belong to people, and not to machines of the rack.
 func UserRole(role string) bool {
-	return role == RoleAdmin || role == RoleDeployer || role == RoleViewer
+	return role == RoleAdmin || role == RoleDeployer || role == RoleProposer || role == RoleViewer
 }
 
 // Token is an access token without its secret.

@@ -157,6 +157,8 @@ type BuildInfo struct {
 	Process     ProcessID             `json:"process,omitempty"`
 	Images      map[ServiceName]Image `json:"images,omitempty"`
 	Failure     string                `json:"failure,omitempty"`
+	// Proposal is where its deployment waits for the gates of the app; "" if it does not.
+	Proposal ProposalID `json:"proposal,omitempty"`
 	// Waiting says why the build has no node yet; "" if it has one, or needs none.
 	Waiting string `json:"waiting,omitempty"`
 }

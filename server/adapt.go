@@ -108,6 +108,17 @@ func (i images) Save(ctx context.Context, repo string, tags map[string]api.Image
 	return archive, nil
 }
 
+// copy gives an app an image of another one, with the same digest.
+func (i images) copy(ctx context.Context, image api.Image, to api.AppName) error {
+	_, mediaType, err := i.Parts(ctx, image.Repository, image.Digest)
+	if err != nil {
+		return err
+	}
+	return i.Assemble(ctx, string(to), image.Digest, mediaType, func(digest string) (io.ReadCloser, error) {
+		return i.OpenPart(registry.Part{Digest: digest})
+	})
+}
+
 // Shared lists the images that belong to no app.
 func (i images) Shared(ctx context.Context) ([]api.SharedImage, error) {
 	all, err := i.SharedTags(ctx)

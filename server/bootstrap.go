@@ -233,7 +233,7 @@ func (s *Server) mayUseImages(user, password, repo, action string) error {
 		return err
 	}
 	if !imageRight(who, repo, action) || s.leftByOthers(who, repo) {
-		if who.Role == auth.RoleViewer && action == registry.ActionPull {
+		if (who.Role == auth.RoleViewer || who.Role == auth.RoleProposer) && action == registry.ActionPull {
 			return api.Errorf(api.CodeDenied, "token %q has the role %s, which may not pull %q; that needs the role %s",
 				who.Name, who.Role, repo, auth.RoleDeployer)
 		}
@@ -256,7 +256,7 @@ func imageRight(who auth.Identity, repo, action string) bool {
 		return true
 	case auth.RoleNode:
 		return action == registry.ActionLogin || action == registry.ActionPull || action == registry.ActionPush && ofApp
-	case auth.RoleDeployer, auth.RoleViewer:
+	case auth.RoleDeployer, auth.RoleProposer, auth.RoleViewer:
 		return action == registry.ActionLogin || action == registry.ActionPull && (!ofApp || who.Can(auth.RightDeploy) &&
 			who.CanAccess(api.AppName(repo)))
 	}

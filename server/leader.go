@@ -92,6 +92,7 @@ func (s *Server) term(ctx context.Context) error {
 		})
 	})
 	group.Go(func() error { return s.control.RunFinisher(ctx) })
+	group.Go(func() error { return s.control.RunProposals(ctx) })
 	group.Go(func() error { return s.control.EndSessions(ctx) })
 	group.Go(func() error { return s.control.WatchTroubles(ctx) })
 	group.Go(func() error { return s.backups.Run(ctx) })

@@ -253,7 +253,7 @@ func (s *Server) openServices() (err error) {
 		Store: s.store, Keyring: s.keyring, Objects: sourceFiles{s.sources, s}, Agents: tunnels{s},
 		Callers: callers{}, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
 		Version: s.cfg.Version, AllowPrivileged: s.cfg.AllowPrivileged, Servers: s.store.Servers, Members: s,
-		SpreadImage: s.spreadImage, Backup: s.Backup,
+		SpreadImage: s.spreadImage, CopyImage: images{s.registry}.copy, Backup: s.Backup,
 		ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
 		Balancers: s.dispatch.Balancers, Canaries: s.canaries,

@@ -3227,6 +3227,254 @@ func (x *SetEnvRequest) GetParent() string {
 	return ""
 }
 
+type SetPipelineRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Pipeline      []byte                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"` // api.Pipeline; an empty one removes it
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetPipelineRequest) Reset() {
+	*x = SetPipelineRequest{}
+	mi := &file_control_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetPipelineRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetPipelineRequest) ProtoMessage() {}
+
+func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetPipelineRequest.ProtoReflect.Descriptor instead.
+func (*SetPipelineRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *SetPipelineRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *SetPipelineRequest) GetPipeline() []byte {
+	if x != nil {
+		return x.Pipeline
+	}
+	return nil
+}
+
+func (x *SetPipelineRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type FreezeAppRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Length        int64                  `protobuf:"varint,2,opt,name=length,proto3" json:"length,omitempty"` // in ns; 0 is until somebody ends it
+	Over          bool                   `protobuf:"varint,3,opt,name=over,proto3" json:"over,omitempty"`     // ends it
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FreezeAppRequest) Reset() {
+	*x = FreezeAppRequest{}
+	mi := &file_control_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FreezeAppRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FreezeAppRequest) ProtoMessage() {}
+
+func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FreezeAppRequest.ProtoReflect.Descriptor instead.
+func (*FreezeAppRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *FreezeAppRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *FreezeAppRequest) GetLength() int64 {
+	if x != nil {
+		return x.Length
+	}
+	return 0
+}
+
+func (x *FreezeAppRequest) GetOver() bool {
+	if x != nil {
+		return x.Over
+	}
+	return false
+}
+
+func (x *FreezeAppRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type ProposeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Change        []byte                 `protobuf:"bytes,2,opt,name=change,proto3" json:"change,omitempty"` // api.ProposedChange
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposeRequest) Reset() {
+	*x = ProposeRequest{}
+	mi := &file_control_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposeRequest) ProtoMessage() {}
+
+func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
+func (*ProposeRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *ProposeRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *ProposeRequest) GetChange() []byte {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *ProposeRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type GetProposalRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Reveal        bool                   `protobuf:"varint,3,opt,name=reveal,proto3" json:"reveal,omitempty"` // show the values that it sets
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetProposalRequest) Reset() {
+	*x = GetProposalRequest{}
+	mi := &file_control_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetProposalRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetProposalRequest) ProtoMessage() {}
+
+func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetProposalRequest.ProtoReflect.Descriptor instead.
+func (*GetProposalRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *GetProposalRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *GetProposalRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *GetProposalRequest) GetReveal() bool {
+	if x != nil {
+		return x.Reveal
+	}
+	return false
+}
+
 type ScaleRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
@@ -3244,7 +3492,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3256,7 +3504,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3269,7 +3517,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -3346,7 +3594,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3358,7 +3606,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3371,7 +3619,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -3414,7 +3662,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3426,7 +3674,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3439,7 +3687,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -3545,7 +3793,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3557,7 +3805,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3570,7 +3818,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -3596,7 +3844,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3608,7 +3856,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3621,7 +3869,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -3639,7 +3887,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3651,7 +3899,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3664,7 +3912,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 type ListRisksRequest struct {
@@ -3675,7 +3923,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3687,7 +3935,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3700,7 +3948,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 type NodeRequest struct {
@@ -3713,7 +3961,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3725,7 +3973,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3738,7 +3986,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -3771,7 +4019,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3783,7 +4031,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3796,7 +4044,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -3856,7 +4104,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3868,7 +4116,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3881,7 +4129,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 type SetEncryptionRequest struct {
@@ -3894,7 +4142,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3906,7 +4154,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3919,7 +4167,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -3944,7 +4192,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3956,7 +4204,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3969,7 +4217,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 type FinishUpgradeRequest struct {
@@ -3981,7 +4229,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4241,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4254,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -4026,7 +4274,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4038,7 +4286,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4051,7 +4299,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -4076,7 +4324,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4088,7 +4336,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4101,7 +4349,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 type RotateAuthorityRequest struct {
@@ -4116,7 +4364,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4128,7 +4376,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4141,7 +4389,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -4167,7 +4415,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4179,7 +4427,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4192,7 +4440,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -4211,7 +4459,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4223,7 +4471,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4236,7 +4484,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -4254,7 +4502,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4266,7 +4514,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4279,7 +4527,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 type PushImageRequest struct {
@@ -4294,7 +4542,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4306,7 +4554,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4319,7 +4567,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -4344,7 +4592,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4356,7 +4604,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4369,7 +4617,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 type PutCertificateRequest struct {
@@ -4383,7 +4631,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +4643,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +4656,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -4442,7 +4690,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4454,7 +4702,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4467,7 +4715,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -4496,7 +4744,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4508,7 +4756,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4521,7 +4769,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -4560,7 +4808,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4572,7 +4820,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4585,7 +4833,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -4599,7 +4847,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4611,7 +4859,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4624,7 +4872,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -4657,7 +4905,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4669,7 +4917,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4930,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -4700,7 +4948,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4712,7 +4960,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4725,7 +4973,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 type PutDNSProviderRequest struct {
@@ -4743,7 +4991,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4755,7 +5003,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4768,7 +5016,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -4816,7 +5064,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +5076,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +5089,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -4866,7 +5114,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4878,7 +5126,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4891,7 +5139,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 type PutAddressRequest struct {
@@ -4907,7 +5155,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4919,7 +5167,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4932,7 +5180,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -4980,7 +5228,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +5240,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +5253,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -5030,7 +5278,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5042,7 +5290,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5055,7 +5303,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 type PutDrainRequest struct {
@@ -5071,7 +5319,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5083,7 +5331,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5096,7 +5344,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -5144,7 +5392,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5156,7 +5404,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5169,7 +5417,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -5199,7 +5447,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5211,7 +5459,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5224,7 +5472,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -5273,7 +5521,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5285,7 +5533,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5298,7 +5546,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -5334,7 +5582,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5346,7 +5594,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5359,7 +5607,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -5400,7 +5648,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5412,7 +5660,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5425,7 +5673,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -5450,7 +5698,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5462,7 +5710,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5475,7 +5723,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 type PutRegistryRequest struct {
@@ -5490,7 +5738,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5502,7 +5750,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5515,7 +5763,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -5556,7 +5804,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5568,7 +5816,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5581,7 +5829,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -5606,7 +5854,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5618,7 +5866,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5631,7 +5879,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 type CreateTokenRequest struct {
@@ -5648,7 +5896,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +5908,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +5921,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -5728,7 +5976,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5740,7 +5988,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5753,7 +6001,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -5780,7 +6028,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5792,7 +6040,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5805,7 +6053,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -5832,7 +6080,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +6092,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +6105,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -5882,7 +6130,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5894,7 +6142,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5907,7 +6155,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 type PutLoginProviderRequest struct {
@@ -5921,7 +6169,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5933,7 +6181,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5946,7 +6194,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -5979,7 +6227,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5991,7 +6239,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6004,7 +6252,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -6024,7 +6272,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6036,7 +6284,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6049,7 +6297,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -6076,7 +6324,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6088,7 +6336,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6101,7 +6349,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -6126,7 +6374,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6138,7 +6386,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6151,7 +6399,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 type BeginLoginRequest struct {
@@ -6164,7 +6412,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6176,7 +6424,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6189,7 +6437,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -6215,7 +6463,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6227,7 +6475,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6240,7 +6488,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -6261,7 +6509,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6273,7 +6521,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6286,7 +6534,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -6320,7 +6568,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6332,7 +6580,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6345,7 +6593,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -6371,7 +6619,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6383,7 +6631,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6396,7 +6644,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -6415,7 +6663,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6427,7 +6675,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6440,7 +6688,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -6459,7 +6707,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6471,7 +6719,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6484,7 +6732,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -6502,7 +6750,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6514,7 +6762,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6527,7 +6775,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 type OpenConsoleRequest struct {
@@ -6538,7 +6786,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6550,7 +6798,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6563,7 +6811,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 type SignInRequest struct {
@@ -6574,7 +6822,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6586,7 +6834,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6599,7 +6847,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 type SignOutRequest struct {
@@ -6610,7 +6858,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6622,7 +6870,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6635,7 +6883,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 type PassReply struct {
@@ -6648,7 +6896,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6660,7 +6908,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6673,7 +6921,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -6698,7 +6946,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6710,7 +6958,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6723,7 +6971,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 type PutPoolRequest struct {
@@ -6736,7 +6984,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6748,7 +6996,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6761,7 +7009,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -6790,7 +7038,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6802,7 +7050,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6815,7 +7063,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -6867,7 +7115,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +7127,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +7140,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -7010,7 +7258,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7022,7 +7270,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7035,7 +7283,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -7254,7 +7502,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7266,7 +7514,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7279,7 +7527,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Open) GetKind() string {
@@ -7404,7 +7652,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7416,7 +7664,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7429,7 +7677,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -7455,7 +7703,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7467,7 +7715,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7480,7 +7728,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -7500,7 +7748,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7512,7 +7760,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7525,7 +7773,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Failure) GetCode() string {
@@ -7815,7 +8063,27 @@ const file_control_proto_rawDesc = "" +
 	"\x06parent\x18\b \x01(\tR\x06parent\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"a\n" +
+	"\x12SetPipelineRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
+	"\bpipeline\x18\x02 \x01(\fR\bpipeline\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"o\n" +
+	"\x10FreezeAppRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
+	"\x06length\x18\x02 \x01(\x03R\x06length\x12\x12\n" +
+	"\x04over\x18\x03 \x01(\bR\x04over\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"Y\n" +
+	"\x0eProposeRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
+	"\x06change\x18\x02 \x01(\fR\x06change\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"N\n" +
+	"\x12GetProposalRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
+	"\x06reveal\x18\x03 \x01(\bR\x06reveal\"\x99\x02\n" +
 	"\fScaleRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x19\n" +
@@ -8137,7 +8405,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\xde]\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\xa8b\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -8208,7 +8476,16 @@ const file_control_proto_rawDesc = "" +
 	"\x06SetEnv\x12\x19.slipway.v1.SetEnvRequest\x1a\x14.slipway.v1.Document\x12:\n" +
 	"\aPromote\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12C\n" +
 	"\x10PromoteRehearsed\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12;\n" +
-	"\bRollback\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12@\n" +
+	"\bRollback\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12>\n" +
+	"\rListPipelines\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12@\n" +
+	"\vSetPipeline\x12\x1e.slipway.v1.SetPipelineRequest\x1a\x11.slipway.v1.Empty\x12<\n" +
+	"\tFreezeApp\x12\x1c.slipway.v1.FreezeAppRequest\x1a\x11.slipway.v1.Empty\x12?\n" +
+	"\vPromoteFrom\x12\x1a.slipway.v1.ProposeRequest\x1a\x14.slipway.v1.Document\x12;\n" +
+	"\aPropose\x12\x1a.slipway.v1.ProposeRequest\x1a\x14.slipway.v1.Document\x12>\n" +
+	"\rListProposals\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12C\n" +
+	"\vGetProposal\x12\x1e.slipway.v1.GetProposalRequest\x1a\x14.slipway.v1.Document\x12B\n" +
+	"\x0fApproveProposal\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12A\n" +
+	"\x0eRejectProposal\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12@\n" +
 	"\x0fListDeployments\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12@\n" +
 	"\rGetDeployment\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12D\n" +
 	"\x0fWatchDeployment\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document0\x01\x12=\n" +
@@ -8355,7 +8632,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 134)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 138)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -8409,104 +8686,108 @@ var file_control_proto_goTypes = []any{
 	(*DiffReleasesRequest)(nil),               // 49: slipway.v1.DiffReleasesRequest
 	(*EnvReply)(nil),                          // 50: slipway.v1.EnvReply
 	(*SetEnvRequest)(nil),                     // 51: slipway.v1.SetEnvRequest
-	(*ScaleRequest)(nil),                      // 52: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 53: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 54: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 55: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 56: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 57: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 58: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 59: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 60: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 61: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 62: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 63: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 64: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 65: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 66: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 67: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 68: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 69: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 70: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 71: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 72: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 73: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 74: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 75: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 76: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 77: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 78: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 79: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 80: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 81: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 82: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 83: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 84: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 85: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 86: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 87: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 88: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 89: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 90: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 91: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 92: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 93: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 94: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 95: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 96: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 97: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 98: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 99: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 100: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 101: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 102: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 103: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 104: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 105: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 106: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 107: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 108: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 109: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 110: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 111: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 112: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 113: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 114: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 115: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 116: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 117: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 118: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 119: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 120: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 121: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 122: slipway.v1.Frame
-	(*Open)(nil),                              // 123: slipway.v1.Open
-	(*Resize)(nil),                            // 124: slipway.v1.Resize
-	(*Exit)(nil),                              // 125: slipway.v1.Exit
-	(*Failure)(nil),                           // 126: slipway.v1.Failure
-	nil,                                       // 127: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 128: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 129: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 130: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 131: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 132: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 133: slipway.v1.RunRequest.EnvEntry
+	(*SetPipelineRequest)(nil),                // 52: slipway.v1.SetPipelineRequest
+	(*FreezeAppRequest)(nil),                  // 53: slipway.v1.FreezeAppRequest
+	(*ProposeRequest)(nil),                    // 54: slipway.v1.ProposeRequest
+	(*GetProposalRequest)(nil),                // 55: slipway.v1.GetProposalRequest
+	(*ScaleRequest)(nil),                      // 56: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 57: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 58: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 59: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 60: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 61: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 62: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 63: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 64: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 65: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 66: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 67: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 68: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 69: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 70: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 71: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 72: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 73: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 74: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 75: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 76: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 77: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 78: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 79: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 80: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 81: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 82: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 83: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 84: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 85: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 86: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 87: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 88: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 89: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 90: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 91: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 92: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 93: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 94: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 95: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 96: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 97: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 98: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 99: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 100: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 101: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 102: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 103: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 104: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 105: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 106: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 107: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 108: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 109: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 110: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 111: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 112: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 113: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 114: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 115: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 116: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 117: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 118: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 119: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 120: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 121: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 122: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 123: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 124: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 125: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 126: slipway.v1.Frame
+	(*Open)(nil),                              // 127: slipway.v1.Open
+	(*Resize)(nil),                            // 128: slipway.v1.Resize
+	(*Exit)(nil),                              // 129: slipway.v1.Exit
+	(*Failure)(nil),                           // 130: slipway.v1.Failure
+	nil,                                       // 131: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 132: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 133: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 134: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 135: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 136: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 137: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	127, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
-	128, // 1: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	129, // 2: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	55,  // 3: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	56,  // 4: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	130, // 5: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	131, // 6: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	132, // 7: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	106, // 8: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	133, // 9: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	123, // 10: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	124, // 11: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	125, // 12: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	126, // 13: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	131, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	132, // 1: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	133, // 2: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	59,  // 3: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	60,  // 4: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	134, // 5: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	135, // 6: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	136, // 7: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	110, // 8: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	137, // 9: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	127, // 10: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	128, // 11: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	129, // 12: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	130, // 13: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 14: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 15: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 16: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -8568,307 +8849,325 @@ var file_control_proto_depIdxs = []int32{
 	19,  // 72: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
 	19,  // 73: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
 	19,  // 74: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 75: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	19,  // 76: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	19,  // 77: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 78: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	52,  // 79: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	34,  // 80: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 81: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	19,  // 82: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	18,  // 83: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 84: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	19,  // 85: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 86: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 87: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 88: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	22,  // 89: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 90: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 91: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	19,  // 92: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	19,  // 93: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	20,  // 94: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	20,  // 95: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	27,  // 96: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	28,  // 97: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	29,  // 98: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	30,  // 99: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	27,  // 100: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	31,  // 101: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	32,  // 102: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	33,  // 103: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	3,   // 104: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	12,  // 105: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
-	12,  // 106: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
-	7,   // 107: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
-	13,  // 108: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
-	7,   // 109: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
-	14,  // 110: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
-	15,  // 111: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
-	14,  // 112: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
-	7,   // 113: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	35,  // 114: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	19,  // 115: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	120, // 116: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	19,  // 117: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	19,  // 118: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	121, // 119: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	122, // 120: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	19,  // 121: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	34,  // 122: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	53,  // 123: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	54,  // 124: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	58,  // 125: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	57,  // 126: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 127: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	59,  // 128: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	59,  // 129: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	60,  // 130: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	59,  // 131: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	118, // 132: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	119, // 133: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	61,  // 134: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	65,  // 135: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	63,  // 136: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	64,  // 137: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 138: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	62,  // 139: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	66,  // 140: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	67,  // 141: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	68,  // 142: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	70,  // 143: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	71,  // 144: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	92,  // 145: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	93,  // 146: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	94,  // 147: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	72,  // 148: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	73,  // 149: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	74,  // 150: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	74,  // 151: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	75,  // 152: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	76,  // 153: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	77,  // 154: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	78,  // 155: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	79,  // 156: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	80,  // 157: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	81,  // 158: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	82,  // 159: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	83,  // 160: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	84,  // 161: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	85,  // 162: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	86,  // 163: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	87,  // 164: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	87,  // 165: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 166: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	88,  // 167: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	89,  // 168: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	89,  // 169: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	90,  // 170: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	91,  // 171: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	95,  // 172: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	96,  // 173: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	98,  // 174: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	99,  // 175: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	100, // 176: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	101, // 177: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	102, // 178: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	103, // 179: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	104, // 180: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	104, // 181: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	104, // 182: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	105, // 183: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	106, // 184: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	108, // 185: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	110, // 186: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	111, // 187: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	111, // 188: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	112, // 189: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	113, // 190: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	114, // 191: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	115, // 192: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	116, // 193: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 194: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 195: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 196: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 197: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 198: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 199: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 200: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 201: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 202: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 203: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 204: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 205: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 206: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 207: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 208: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 209: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 210: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 211: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 212: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 213: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 214: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 215: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 216: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 217: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 218: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 219: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 220: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 221: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 222: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 223: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 224: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 225: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 226: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 227: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 228: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	2,   // 229: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 230: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 231: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 232: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 233: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 234: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 235: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 236: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 237: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 238: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	42,  // 239: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	44,  // 240: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 241: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 242: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 243: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	46,  // 244: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 245: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	122, // 246: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 247: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 248: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 249: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	50,  // 250: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 251: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 252: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 253: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 254: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 255: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 256: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 257: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 258: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 259: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 260: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 261: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 262: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 263: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 264: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 265: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 266: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 267: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	46,  // 268: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 269: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 270: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 273: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 274: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 275: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 276: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 277: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 278: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 279: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 280: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 281: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 282: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 283: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 284: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	1,   // 285: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 286: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 287: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 288: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 289: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 290: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 291: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 292: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	2,   // 293: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 294: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 295: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	2,   // 296: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 297: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 298: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 299: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	122, // 300: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 301: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 302: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 303: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 304: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 305: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 306: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 307: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 308: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 309: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 310: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 311: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 312: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 313: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 314: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 315: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 316: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 317: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 318: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 319: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 320: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 321: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	69,  // 322: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 323: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 324: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 325: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 326: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 327: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 328: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 329: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 330: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 331: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 332: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 333: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 334: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 335: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 336: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 337: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 338: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 339: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 340: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 341: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 342: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 343: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 344: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 345: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 346: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 347: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 348: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 349: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 350: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 351: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 352: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	97,  // 353: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 354: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	97,  // 355: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 356: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 357: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 358: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 359: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 360: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 361: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 362: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 363: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	107, // 364: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	109, // 365: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 366: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 367: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 368: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	109, // 369: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 370: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	117, // 371: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	117, // 372: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 373: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	194, // [194:374] is the sub-list for method output_type
-	14,  // [14:194] is the sub-list for method input_type
+	7,   // 75: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
+	52,  // 76: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	53,  // 77: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	54,  // 78: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	54,  // 79: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	7,   // 80: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
+	55,  // 81: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	19,  // 82: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
+	19,  // 83: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
+	7,   // 84: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	19,  // 85: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	19,  // 86: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 87: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	56,  // 88: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	34,  // 89: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 90: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	19,  // 91: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	18,  // 92: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 93: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	19,  // 94: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 95: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 96: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 97: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	22,  // 98: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 99: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 100: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	19,  // 101: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	19,  // 102: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	20,  // 103: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	20,  // 104: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	27,  // 105: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	28,  // 106: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	29,  // 107: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	30,  // 108: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	27,  // 109: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	31,  // 110: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	32,  // 111: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	33,  // 112: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 113: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	12,  // 114: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	12,  // 115: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	7,   // 116: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	13,  // 117: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	7,   // 118: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	14,  // 119: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	15,  // 120: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	14,  // 121: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	7,   // 122: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	35,  // 123: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	19,  // 124: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	124, // 125: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	19,  // 126: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	19,  // 127: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	125, // 128: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	126, // 129: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	19,  // 130: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	34,  // 131: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	57,  // 132: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	58,  // 133: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	62,  // 134: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	61,  // 135: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 136: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	63,  // 137: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	63,  // 138: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	64,  // 139: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	63,  // 140: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	122, // 141: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	123, // 142: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	65,  // 143: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	69,  // 144: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	67,  // 145: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	68,  // 146: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 147: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	66,  // 148: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	70,  // 149: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	71,  // 150: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	72,  // 151: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	74,  // 152: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	75,  // 153: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	96,  // 154: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	97,  // 155: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	98,  // 156: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	76,  // 157: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	77,  // 158: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	78,  // 159: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	78,  // 160: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	79,  // 161: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	80,  // 162: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	81,  // 163: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	82,  // 164: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	83,  // 165: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	84,  // 166: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	85,  // 167: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	86,  // 168: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	87,  // 169: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	88,  // 170: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	89,  // 171: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	90,  // 172: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	91,  // 173: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	91,  // 174: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	7,   // 175: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	92,  // 176: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	93,  // 177: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	93,  // 178: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	94,  // 179: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	95,  // 180: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	99,  // 181: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	100, // 182: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	102, // 183: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	103, // 184: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	104, // 185: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	105, // 186: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	106, // 187: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	107, // 188: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	108, // 189: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	108, // 190: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	108, // 191: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	109, // 192: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	110, // 193: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	112, // 194: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	114, // 195: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	115, // 196: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	115, // 197: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	116, // 198: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	117, // 199: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	118, // 200: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	119, // 201: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	120, // 202: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 203: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 204: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 205: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 206: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 207: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 208: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 209: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 210: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 211: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 212: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 213: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 214: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 215: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 216: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 217: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 218: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 219: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 220: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 221: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 222: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 223: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 224: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 225: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 226: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 227: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 228: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 229: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 230: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 231: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 232: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 233: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 234: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 235: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 236: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 237: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	2,   // 238: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 239: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 240: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 241: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 242: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 243: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 244: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 245: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 246: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 247: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	42,  // 248: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	44,  // 249: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 250: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 251: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 252: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	46,  // 253: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 254: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	126, // 255: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 256: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 257: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 258: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	50,  // 259: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 260: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 261: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 262: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 263: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 264: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 265: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 266: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 267: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 268: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 269: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 270: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 272: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	2,   // 273: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 274: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 275: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 276: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 277: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 278: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 279: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 280: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 281: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 282: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 283: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 284: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 285: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	46,  // 286: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 287: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 288: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 289: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 290: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 291: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 292: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 293: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 294: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 295: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 296: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 297: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 298: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 299: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 300: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 301: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 302: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	1,   // 303: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 304: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 305: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 306: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 307: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 308: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 309: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 310: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	2,   // 311: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 312: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 313: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	2,   // 314: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 315: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 316: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 317: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	126, // 318: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 319: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 320: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 321: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 322: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 323: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 324: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 325: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 326: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 327: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 328: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 329: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 330: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 331: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 332: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 333: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 334: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 335: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 336: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 337: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 338: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 339: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	73,  // 340: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 341: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 342: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 343: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 344: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 345: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 346: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 347: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 348: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 349: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 350: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 351: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 352: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 353: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 354: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 355: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 356: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 357: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 358: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 359: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 360: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 361: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 362: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 363: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 364: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 365: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 366: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 367: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 368: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 369: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 370: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	101, // 371: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 372: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	101, // 373: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 374: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 375: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 376: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 377: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 378: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 379: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 380: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 381: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	111, // 382: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	113, // 383: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 384: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 385: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 386: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	113, // 387: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 388: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	121, // 389: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	121, // 390: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 391: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	203, // [203:392] is the sub-list for method output_type
+	14,  // [14:203] is the sub-list for method input_type
 	14,  // [14:14] is the sub-list for extension type_name
 	14,  // [14:14] is the sub-list for extension extendee
 	0,   // [0:14] is the sub-list for field type_name
@@ -8879,16 +9178,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[52].OneofWrappers = []any{}
-	file_control_proto_msgTypes[54].OneofWrappers = []any{
+	file_control_proto_msgTypes[56].OneofWrappers = []any{}
+	file_control_proto_msgTypes[58].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[60].OneofWrappers = []any{}
-	file_control_proto_msgTypes[122].OneofWrappers = []any{
+	file_control_proto_msgTypes[64].OneofWrappers = []any{}
+	file_control_proto_msgTypes[126].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -8908,7 +9207,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   134,
+			NumMessages:   138,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

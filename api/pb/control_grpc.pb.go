@@ -86,6 +86,15 @@ const (
 	Control_Promote_FullMethodName                    = "/slipway.v1.Control/Promote"
 	Control_PromoteRehearsed_FullMethodName           = "/slipway.v1.Control/PromoteRehearsed"
 	Control_Rollback_FullMethodName                   = "/slipway.v1.Control/Rollback"
+	Control_ListPipelines_FullMethodName              = "/slipway.v1.Control/ListPipelines"
+	Control_SetPipeline_FullMethodName                = "/slipway.v1.Control/SetPipeline"
+	Control_FreezeApp_FullMethodName                  = "/slipway.v1.Control/FreezeApp"
+	Control_PromoteFrom_FullMethodName                = "/slipway.v1.Control/PromoteFrom"
+	Control_Propose_FullMethodName                    = "/slipway.v1.Control/Propose"
+	Control_ListProposals_FullMethodName              = "/slipway.v1.Control/ListProposals"
+	Control_GetProposal_FullMethodName                = "/slipway.v1.Control/GetProposal"
+	Control_ApproveProposal_FullMethodName            = "/slipway.v1.Control/ApproveProposal"
+	Control_RejectProposal_FullMethodName             = "/slipway.v1.Control/RejectProposal"
 	Control_ListDeployments_FullMethodName            = "/slipway.v1.Control/ListDeployments"
 	Control_GetDeployment_FullMethodName              = "/slipway.v1.Control/GetDeployment"
 	Control_WatchDeployment_FullMethodName            = "/slipway.v1.Control/WatchDeployment"
@@ -280,6 +289,16 @@ type ControlClient interface {
 	Promote(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	PromoteRehearsed(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	Rollback(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	// Pipelines, and the proposals that wait for their gates. In lists, app "" is all that the caller may see.
+	ListPipelines(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
+	SetPipeline(ctx context.Context, in *SetPipelineRequest, opts ...grpc.CallOption) (*Empty, error)
+	FreezeApp(ctx context.Context, in *FreezeAppRequest, opts ...grpc.CallOption) (*Empty, error)
+	PromoteFrom(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*Document, error)
+	Propose(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*Document, error)
+	ListProposals(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
+	GetProposal(ctx context.Context, in *GetProposalRequest, opts ...grpc.CallOption) (*Document, error)
+	ApproveProposal(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	RejectProposal(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	// Deployments.
 	ListDeployments(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	GetDeployment(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
@@ -1097,6 +1116,96 @@ func (c *controlClient) Rollback(ctx context.Context, in *ObjectRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_Rollback_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListPipelines(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListPipelines_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) SetPipeline(ctx context.Context, in *SetPipelineRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_SetPipeline_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) FreezeApp(ctx context.Context, in *FreezeAppRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_FreezeApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PromoteFrom(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PromoteFrom_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) Propose(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_Propose_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListProposals(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListProposals_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GetProposal(ctx context.Context, in *GetProposalRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetProposal_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ApproveProposal(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ApproveProposal_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RejectProposal(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_RejectProposal_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -2399,6 +2508,16 @@ type ControlServer interface {
 	Promote(context.Context, *ObjectRequest) (*Document, error)
 	PromoteRehearsed(context.Context, *ObjectRequest) (*Document, error)
 	Rollback(context.Context, *ObjectRequest) (*Document, error)
+	// Pipelines, and the proposals that wait for their gates. In lists, app "" is all that the caller may see.
+	ListPipelines(context.Context, *AppRequest) (*Documents, error)
+	SetPipeline(context.Context, *SetPipelineRequest) (*Empty, error)
+	FreezeApp(context.Context, *FreezeAppRequest) (*Empty, error)
+	PromoteFrom(context.Context, *ProposeRequest) (*Document, error)
+	Propose(context.Context, *ProposeRequest) (*Document, error)
+	ListProposals(context.Context, *AppRequest) (*Documents, error)
+	GetProposal(context.Context, *GetProposalRequest) (*Document, error)
+	ApproveProposal(context.Context, *ObjectRequest) (*Document, error)
+	RejectProposal(context.Context, *ObjectRequest) (*Document, error)
 	// Deployments.
 	ListDeployments(context.Context, *AppRequest) (*Documents, error)
 	GetDeployment(context.Context, *ObjectRequest) (*Document, error)
@@ -2761,6 +2880,33 @@ func (UnimplementedControlServer) PromoteRehearsed(context.Context, *ObjectReque
 }
 func (UnimplementedControlServer) Rollback(context.Context, *ObjectRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rollback not implemented")
+}
+func (UnimplementedControlServer) ListPipelines(context.Context, *AppRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListPipelines not implemented")
+}
+func (UnimplementedControlServer) SetPipeline(context.Context, *SetPipelineRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetPipeline not implemented")
+}
+func (UnimplementedControlServer) FreezeApp(context.Context, *FreezeAppRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method FreezeApp not implemented")
+}
+func (UnimplementedControlServer) PromoteFrom(context.Context, *ProposeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PromoteFrom not implemented")
+}
+func (UnimplementedControlServer) Propose(context.Context, *ProposeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method Propose not implemented")
+}
+func (UnimplementedControlServer) ListProposals(context.Context, *AppRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListProposals not implemented")
+}
+func (UnimplementedControlServer) GetProposal(context.Context, *GetProposalRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetProposal not implemented")
+}
+func (UnimplementedControlServer) ApproveProposal(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ApproveProposal not implemented")
+}
+func (UnimplementedControlServer) RejectProposal(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method RejectProposal not implemented")
 }
 func (UnimplementedControlServer) ListDeployments(context.Context, *AppRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeployments not implemented")
@@ -4191,6 +4337,168 @@ func _Control_Rollback_Handler(srv interface{}, ctx context.Context, dec func(in
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).Rollback(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListPipelines_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListPipelines(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListPipelines_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListPipelines(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_SetPipeline_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetPipelineRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).SetPipeline(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_SetPipeline_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).SetPipeline(ctx, req.(*SetPipelineRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_FreezeApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FreezeAppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).FreezeApp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_FreezeApp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).FreezeApp(ctx, req.(*FreezeAppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PromoteFrom_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ProposeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PromoteFrom(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PromoteFrom_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PromoteFrom(ctx, req.(*ProposeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_Propose_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ProposeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).Propose(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_Propose_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).Propose(ctx, req.(*ProposeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListProposals_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListProposals(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListProposals_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListProposals(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetProposal_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetProposalRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetProposal(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetProposal_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetProposal(ctx, req.(*GetProposalRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ApproveProposal_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ApproveProposal(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ApproveProposal_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ApproveProposal(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RejectProposal_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RejectProposal(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RejectProposal_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RejectProposal(ctx, req.(*ObjectRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -6524,6 +6832,42 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Rollback",
 			Handler:    _Control_Rollback_Handler,
+		},
+		{
+			MethodName: "ListPipelines",
+			Handler:    _Control_ListPipelines_Handler,
+		},
+		{
+			MethodName: "SetPipeline",
+			Handler:    _Control_SetPipeline_Handler,
+		},
+		{
+			MethodName: "FreezeApp",
+			Handler:    _Control_FreezeApp_Handler,
+		},
+		{
+			MethodName: "PromoteFrom",
+			Handler:    _Control_PromoteFrom_Handler,
+		},
+		{
+			MethodName: "Propose",
+			Handler:    _Control_Propose_Handler,
+		},
+		{
+			MethodName: "ListProposals",
+			Handler:    _Control_ListProposals_Handler,
+		},
+		{
+			MethodName: "GetProposal",
+			Handler:    _Control_GetProposal_Handler,
+		},
+		{
+			MethodName: "ApproveProposal",
+			Handler:    _Control_ApproveProposal_Handler,
+		},
+		{
+			MethodName: "RejectProposal",
+			Handler:    _Control_RejectProposal_Handler,
 		},
 		{
 			MethodName: "ListDeployments",

@@ -81,6 +81,7 @@ func startRack(t testing.TB) *testRack {
 	running.Go(func() { r.lead(ctx) })
 	running.Go(func() { agent.run(ctx) })
 	running.Go(func() { _ = service.RunFinisher(ctx) })
+	running.Go(func() { _ = service.RunProposals(ctx) })
 	stop := r.serve(t, service)
 	t.Cleanup(func() {
 		cancel()

@@ -32,6 +32,7 @@ func (c *change) saveApp(a api.App) {
 	if a.Team != "" {
 		put(c, &c.appsOf, memberKey(&a), string(a.Name))
 	}
+	set(c, &c.automatic, a.Pipeline != nil && a.Pipeline.Automatic, string(a.Name), string(a.Name))
 	c.changes.MarkApp(a.Name)
 }
 
@@ -85,6 +86,9 @@ func (c *change) deleteApp(cmd DeleteApp) *api.Error {
 	}
 	if a.Locked {
 		return api.Errorf(api.CodeConflict, "app %q is locked; unlock it first: slipway apps unlock -a %s", a.Name, a.Name)
+	}
+	if err := c.checkUngated(&a); err != nil {
+		return err
 	}
 	a.Deleting = true
 	c.saveApp(a)

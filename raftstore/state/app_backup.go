@@ -159,7 +159,7 @@ func (c *change) forgetOldAppBackups(app api.AppName) {
 	proved := slices.IndexFunc(all,
 		func(b api.AppBackup) bool { return b.Status == api.BackupProved && b.Before == "" && b.Clone == "" })
 	for i, b := range all {
-		kind, keep := appBackupKind{b.Status.Kept(), b.Before != "", b.Clone != ""}, api.AppBackupsKept
+		kind, keep := appBackupKind{b.Status.Kept(), b.Before != "" || b.Proposal != "", b.Clone != ""}, api.AppBackupsKept
 		if !kind.kept || kind.clone {
 			keep = 2
 		}

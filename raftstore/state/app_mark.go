@@ -106,6 +106,9 @@ func (c *change) markApp(cmd appMark) *api.Error {
 		return err
 	}
 	if event, object, message := cmd.Mark(&a); event != "" {
+		if err := c.checkUngated(&a); err != nil && !a.Expires.IsZero() {
+			return err
+		}
 		c.saveApp(a)
 		c.event(event, a.Name, object, message)
 	}

@@ -130,6 +130,8 @@ func (c *change) apply(cmd Command) *api.Error {
 		return c.createDeployment(cmd)
 	case CancelDeployment:
 		return c.cancelDeployment(cmd)
+	case gateCommand:
+		return cmd.changeGates(c)
 	case PutRehearsal:
 		return c.putRehearsal(cmd)
 	case canaryCommand:

@@ -28,6 +28,8 @@ type EndBuild struct {
 	Base    *api.ReleaseID `json:",omitempty"`
 	// Deployment promotes the release at once; nil leaves that to the user.
 	Deployment *api.Deployment
+	// Proposal takes the place of Deployment if the app has gates. Apply sets its Basis.
+	Proposal *Proposal `json:",omitempty" since:"12"`
 }
 
 // Type names of the commands in the log.
@@ -73,6 +75,9 @@ func (c *change) createBuild(cmd CreateBuild) *api.Error {
 		return api.Errorf(api.CodeConflict, "build %s exists already", cmd.Build.ID)
 	}
 	b := cmd.Build
+	if err := OnlyPromoted(&a); err != nil && b.Options.Promote && b.Options.Moves == "" {
+		return err
+	}
 	b.Status, b.Created = api.BuildCreated, c.at
 	if b.Imported() {
 		b.Started = c.at
@@ -133,6 +138,14 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 			return err
 		}
 		b.Deployment = cmd.Deployment.ID
+	}
+	if a, ok := c.App(b.App); ok && cmd.Release != nil && cmd.Proposal != nil {
+		p := *cmd.Proposal
+		p.Basis = c.Basis(a, &p.Change)
+		if err := c.createProposal(a, p); err != nil {
+			return err
+		}
+		b.Proposal = p.ID
 	}
 	c.saveBuild(b)
 	c.event("build."+string(b.Status), b.App, string(b.ID), b.Failure)

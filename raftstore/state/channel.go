@@ -22,6 +22,8 @@ type Channel struct {
 	Version, Turn uint64
 	// Untold are the deployments that have ended, and are not in its outbox yet.
 	Untold []api.DeploymentID `json:",omitempty"`
+	// Proposals are those that it has yet to be told of.
+	Proposals []ProposalKey `json:",omitempty"`
 }
 
 // Commands of users about channels.
@@ -117,7 +119,7 @@ func (c *change) removeChannel(k api.ChannelKey) *api.Error {
 func (c *change) channelsToKeep(app api.AppName) (kept []Channel) {
 	for old := range c.ChannelsOf(app) {
 		r := *old
-		r.Dropped, r.Waiting, r.Untold = r.Dropped+r.Waiting, 0, nil
+		r.Dropped, r.Waiting, r.Untold, r.Proposals = r.Dropped+r.Waiting, 0, nil, nil
 		kept = append(kept, r)
 	}
 	return kept

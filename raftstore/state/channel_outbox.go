@@ -32,6 +32,8 @@ type TellChannel struct {
 	Incidents []Incident `json:",omitempty"`
 	// Told are no longer Untold.
 	Told []api.DeploymentID `json:",omitempty"`
+	// Proposals are no longer among those of the channel.
+	Proposals []ProposalKey `json:",omitempty"`
 }
 
 // NoteDelivery stores the result of an attempt to send to a channel.
@@ -92,6 +94,9 @@ func (c *change) tellChannel(cmd TellChannel) *api.Error {
 	r.Turn++
 	r.Untold = slices.DeleteFunc(slices.Clone(r.Untold), func(id api.DeploymentID) bool {
 		return slices.Contains(cmd.Told, id)
+	})
+	r.Proposals = slices.DeleteFunc(slices.Clone(r.Proposals), func(k ProposalKey) bool {
+		return slices.Contains(cmd.Proposals, k)
 	})
 	for _, incident := range cmd.Incidents {
 		if len(incident.Troubles) == 0 {

@@ -92,6 +92,9 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	if _, ok := c.Deployment(d.ID); ok {
 		return api.Errorf(api.CodeConflict, "deployment %s exists already", d.ID)
 	}
+	if err := c.checkGates(&a, r); err != nil {
+		return err
+	}
 	if err := c.CheckHosts(a.Name, r.Services); err != nil {
 		return err
 	}

@@ -44,6 +44,7 @@ const (
 	FormatEdge         = 12 // addresses float, DNS records follow the routers, and routers know that their node drains
 	FormatEncryption   = 12 // nodes report WireGuard keys, and the rack can encrypt between them
 	FormatGit          = 12 // apps follow branches of repositories, and pull requests have previews
+	FormatGates        = 12 // apps have pipelines and proposals
 	formatLent         = 12 // a one-off, timer or hook can record where volumes are
 	formatProofs       = 12 // nodes have a ProofHash
 )
@@ -68,6 +69,8 @@ func Later() map[uint32][]Command {
 		FormatNotes:   {NoteEnd{}, NoteSession{}, PutValues{}, SetTargets{}, NoteTargets{}},
 		FormatVolumes: {
 			PutRehearsal{}, BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{},
+			SetPipeline{}, FreezeApp{}, CreateProposal{}, ApproveProposal{}, EndProposal{}, BeginGateTest{}, EndGateTest{},
+			BackUpForProposal{}, CarryOut{},
 			NoteArchive{}, MarkArchive{},
 			AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
 			BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{},

@@ -124,6 +124,7 @@ func (c *change) removeApp(name api.AppName) {
 	for _, d := range slices.Collect(c.AddedDomains(name)) {
 		c.eraseDomain(d)
 	}
+	c.eraseProposals(name)
 	c.eraseAlerts(name)
 	c.eraseApp(name)
 	c.event("app.removed", name, string(name), "")

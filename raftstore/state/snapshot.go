@@ -64,6 +64,7 @@ func (c *change) stored() []stored {
 		indexed("build", c.builds, c.saveBuild),
 		{"release", c.encodeReleases, func(rec snapshotRecord) error { return restore(rec, c.saveRelease) }},
 		indexed("deployment", c.deployments, c.saveDeployment),
+		indexed("proposal", c.proposals, c.saveProposal),
 		indexed("service", c.services, c.saveService),
 		{"process", c.encodeProcesses, func(rec snapshotRecord) error { return restore(rec, c.saveProcess) }},
 		indexed("node", c.nodes, c.saveNode),

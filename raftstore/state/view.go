@@ -30,6 +30,7 @@ type View struct {
 	builds       table.Table[*api.Build]
 	releases     table.Table[*release]
 	deployments  table.Table[*api.Deployment]
+	proposals    table.Table[*Proposal] // by app/id
 	services     table.Table[*api.Service]
 	processes    *processSet
 	nodes        table.Table[*api.Node]
@@ -87,6 +88,8 @@ type View struct {
 	releasesOf    table.Table[*api.Release]    // app NUL inverted number
 	deploymentsOf table.Table[*api.Deployment] // app NUL inverted time, id
 	deploysOpen   table.Table[string]          // id
+	proposalsOpen table.Table[string]          // that wait
+	automatic     table.Table[string]          // apps with an automatic pipeline
 	processesOf   table.Table[*processSet]     // by app/service
 	pending       *processSet                  // live ones without a node
 	tallies       table.Table[*tally]          // app/service NUL release

@@ -197,7 +197,7 @@ func appOf(request any) (api.AppName, bool) {
 
 func denied(who Identity, r Right) error {
 	needed := "one that may"
-	for _, role := range []string{RoleViewer, RoleDeployer, RoleAdmin} {
+	for _, role := range []string{RoleViewer, RoleProposer, RoleDeployer, RoleAdmin} {
 		if (Identity{Role: role}).Can(r) {
 			needed = "one with the role " + role
 			break

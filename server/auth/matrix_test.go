@@ -108,6 +108,7 @@ func newFixture(t *testing.T) *fixture {
 	for name, token := range map[string]state.Token{
 		"team": {Role: RoleDeployer, Teams: []api.TeamName{"red"}}, "other-team": {Role: RoleDeployer, Teams: []api.TeamName{"blue"}},
 		"admin": {Role: RoleAdmin}, "deployer": {Role: RoleDeployer}, "viewer": {Role: RoleViewer},
+		"proposer": {Role: RoleProposer},
 		"join-agent": {Role: RoleJoinAgent}, "join-server": {Role: RoleJoinServer}, "no-role": {}, "other-role": {Role: "owner"},
 		"scoped": {Role: RoleDeployer, Apps: []api.AppName{"hello"}}, "expired": {Role: RoleAdmin, Expires: now},
 	} {

@@ -28,6 +28,8 @@ const (
 	RightSignIn
 	// RightServer is for the servers of the rack, and so for root on them.
 	RightServer
+	// RightPropose stores changes of apps that act only when a person approves them.
+	RightPropose
 )
 
 // needsCertificate reports whether the right needs the certificate of a machine instead of a token.
@@ -38,7 +40,7 @@ func (r Right) needsCertificate() bool {
 // String describes r for error messages.
 func (r Right) String() string {
 	names := [...]string{"nothing", "read", "deploy", "administer", "speak for a node", "be a machine of the rack", "call",
-		"sign in", "speak for a server"}
+		"sign in", "speak for a server", "propose"}
 	if r < 0 || int(r) >= len(names) {
 		return "unknown"
 	}
@@ -120,6 +122,16 @@ func rules() map[string]rule {
 		control + "Promote":          deploy,
 		control + "PromoteRehearsed": deploy,
 		control + "Rollback":         deploy,
+
+		control + "ListPipelines":   {right: RightRead, allApps: true},
+		control + "SetPipeline":     admin,
+		control + "FreezeApp":       admin,
+		control + "PromoteFrom":     deploy, // and access to the other app, see there
+		control + "Propose":         {right: RightPropose},
+		control + "ListProposals":   {right: RightRead, allApps: true},
+		control + "GetProposal":     {right: RightRead, extraRight: diffRight},
+		control + "ApproveProposal": deploy,                // and a person without a part in it, see there
+		control + "RejectProposal":  {right: RightPropose}, // a proposer only its own, see there
 
 		control + "ListDeployments": read,
 		control + "GetDeployment":   read,
@@ -300,7 +312,7 @@ func rackRight(request any) Right {
 
 // diffRight requires RightDeploy if the answer shows values of an environment.
 func diffRight(request any) Right {
-	if r, ok := request.(*pb.DiffReleasesRequest); ok && !r.GetReveal() {
+	if r, ok := request.(interface{ GetReveal() bool }); ok && !r.GetReveal() {
 		return RightRead
 	}
 	return RightDeploy

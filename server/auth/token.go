@@ -22,6 +22,7 @@ import (
 const (
 	RoleAdmin    = api.RoleAdmin
 	RoleDeployer = api.RoleDeployer
+	RoleProposer = api.RoleProposer
 	RoleViewer   = api.RoleViewer
 
 	// Roles of machines, which are in their certificates.
@@ -105,12 +106,15 @@ func (i Identity) Can(r Right) bool {
 	if r == RightSignIn {
 		return i.Role == RoleLink || api.UserRole(i.Role)
 	}
+	if r == RightPropose {
+		return i.Role == RoleProposer || i.Can(RightDeploy)
+	}
 	switch i.Role {
 	case RoleAdmin:
 		return r == RightRead || r == RightDeploy || r == RightAdmin
 	case RoleDeployer:
 		return r == RightRead || r == RightDeploy
-	case RoleViewer:
+	case RoleViewer, RoleProposer:
 		return r == RightRead
 	case RoleNode:
 		return r == RightNode || r == RightMachine

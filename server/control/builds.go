@@ -102,7 +102,7 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb
 			return nil, pb.Error(err)
 		}
 	}
-	build.Author, build.Reason = req.actor, req.reason
+	build.Author, build.Reason, build.Authors = req.actor, req.reason, s.otherNames(ctx, v)
 	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build}); err != nil {
 		return nil, pb.Error(err)
 	}
@@ -242,6 +242,7 @@ func buildInfo(v *state.View, b *api.Build) api.BuildInfo {
 		ID: b.ID, Status: b.Status, Release: b.Release, Deployment: b.Deployment, Promote: b.Options.Promote,
 		Author: b.Author, Description: b.Description, GitSHA: b.GitSHA, Waiting: buildWaitingReason(v, b),
 		Created: b.Created, Started: b.Started, Ended: b.Ended, Process: b.Process, Images: b.Images, Failure: b.Failure,
+		Proposal: b.Proposal,
 	}
 }
 

@@ -124,7 +124,9 @@ func (s *Server) finishBuild(ctx context.Context, b *api.Build, images map[api.S
 	if err == nil {
 		end := state.EndBuild{Build: b.ID, Images: images, Release: release, Base: &base.ID,
 			Deployment: s.buildDeployment(b, release)}
-		err = s.endBuild(ctx, b, string(base.ID), end)
+		if err = s.holdBuild(b, &end); err == nil {
+			err = s.endBuild(ctx, b, string(base.ID), end)
+		}
 	}
 	switch {
 	case err == nil || isTemporary(err):

@@ -62,6 +62,43 @@ func (s *Server) deployStopped(ctx context.Context, old *api.Release, req reques
 func (s *Server) deployAgain(
 	ctx context.Context, old *api.Release, req request, description string, services []api.ServiceSpec,
 ) (*api.Deployment, error) {
+	release, err := s.releaseAgain(old, req, description, services)
+	if err != nil {
+		return nil, err
+	}
+	v := s.cfg.Store.View()
+	if err := s.checkHosts(ctx, v, release.App, release.Services); err != nil {
+		return nil, err
+	}
+	if a, ok := v.App(release.App); ok {
+		if _, err := v.Held(a, release, s.cfg.Now()); err != nil {
+			return nil, err
+		}
+	}
+	var repeats api.ReleaseID
+	if v.TeamOf(old.App) != nil {
+		repeats = old.ID
+	}
+	if _, err := s.propose(ctx, req, "release", state.CreateRelease{Release: *release}); err != nil {
+		return nil, err
+	}
+	return s.deploy(ctx, req, "deployment", state.CreateDeployment{
+		AtOnce: v.Format() >= state.FormatCertificates, Repeats: repeats,
+		Deployment: api.Deployment{
+			ID: req.ids.Deployment(), App: release.App, Release: release.ID, Author: req.actor,
+			Hooked: hasHooks(release), // the migrations of old code ran long ago
+		},
+	}, release)
+}
+
+func hasHooks(r *api.Release) bool {
+	return slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return len(s.Hooks) > 0 })
+}
+
+// releaseAgain returns a new release like an old one, with these services.
+func (s *Server) releaseAgain(
+	old *api.Release, req request, description string, services []api.ServiceSpec,
+) (*api.Release, error) {
 	release := *old
 	release.ID, release.Author, release.Description, release.Services = req.ids.Release(), req.actor, description, services
 	secrets, err := s.secrets.Release(old)
@@ -102,4 +139,5 @@ func (s *Server) deployAgain(
 			Hooked: slices.ContainsFunc(release.Services, func(s api.ServiceSpec) bool { return len(s.Hooks) > 0 }),
 		},
 	}, &release)
+	return &release, s.checkDeployable(&release)
 }

@@ -142,6 +142,9 @@ func (s *Server) deploy(
 	if err != nil {
 		return nil, err
 	}
+	if err := s.hold(ctx, req, step, cmd, release); err != nil {
+		return nil, err
+	}
 	if _, err := s.propose(ctx, req, step, cmd); err != nil {
 		return nil, err
 	}

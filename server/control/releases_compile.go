@@ -29,6 +29,8 @@ type release struct {
 	moves api.ResourceName
 	// files are the configs in the source; nil means those that are stored with the build.
 	files map[string]api.SourceFile
+	// built are the services of the build; nil means those that are stored with it.
+	built []api.ServiceSpec
 	// made has the variables that were generated for the build.
 	made map[string]string
 }
@@ -72,8 +74,10 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 	}
 	if r.build != "" {
 		o := s.options(manifest.Options{Env: env, Files: r.files, Placeholders: true, URL: s.publicURL(r.app)})
-		var built []api.ServiceSpec
-		if b, stored := s.cfg.Store.View().Build(r.build); stored {
+		built := r.built
+		if built != nil {
+			o.Outside = outsideRack(built)
+		} else if b, stored := s.cfg.Store.View().Build(r.build); stored {
 			built, o.Outside = b.Services, outsideRack(b.Services)
 			if r.images == nil {
 				r.images = b.Images

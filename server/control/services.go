@@ -182,29 +182,8 @@ func (s *Server) Restart(ctx context.Context, r *pb.ServiceRequest) (*pb.Empty, 
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	release, ok := currentRelease(v, a)
-	if !ok {
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "app %q has no active release; run: slipway deploy -a %s", a.Name,
-			a.Name))
-	}
-	services := slices.DeleteFunc(slices.Clone(release.Services), func(one api.ServiceSpec) bool {
-		return one.Resource != ""
-	})
-	if r.GetService() != "" {
-		spec, err := releaseService(release, r.GetService())
-		if err != nil {
-			return nil, pb.Error(err)
-		}
-		if spec.Once {
-			return nil, pb.Error(api.Errorf(api.CodeInvalid,
-				"service %q runs once in each deployment, and has no copy to restart; to run it again, deploy", spec.Name))
-		}
-		if loss := lossOf(v, spec.HomeIn(a.Name)); loss != nil && spec.Pinned() {
-			return nil, pb.Error(api.Errorf(api.CodeConflict, "a restart cannot help: %s", loss))
-		}
-		services = []api.ServiceSpec{*spec}
-	}
-	if err := checkRestart(v, a, services); err != nil {
+	services, err := restarted(v, a, r.GetService())
+	if err != nil {
 		return nil, pb.Error(err)
 	}
 	req := s.request(ctx, r.GetRequestId())
@@ -215,6 +194,33 @@ func (s *Server) Restart(ctx context.Context, r *pb.ServiceRequest) (*pb.Empty, 
 		}
 	}
 	return &pb.Empty{}, nil
+}
+
+// restarted returns the services that a restart replaces, if it can; "" is all but resources.
+func restarted(v *state.View, a *api.App, name string) ([]api.ServiceSpec, error) {
+	release, ok := currentRelease(v, a)
+	if !ok {
+		return nil, api.Errorf(api.CodeConflict, "app %q has no active release; run: slipway deploy -a %s", a.Name,
+			a.Name)
+	}
+	services := slices.DeleteFunc(slices.Clone(release.Services), func(one api.ServiceSpec) bool {
+		return one.Resource != ""
+	})
+	if name != "" {
+		spec, err := releaseService(release, name)
+		if err != nil {
+			return nil, err
+		}
+		if spec.Once {
+			return nil, api.Errorf(api.CodeInvalid,
+				"service %q runs once in each deployment, and has no copy to restart; to run it again, deploy", spec.Name)
+		}
+		if loss := lossOf(v, spec.HomeIn(a.Name)); loss != nil && spec.Pinned() {
+			return nil, api.Errorf(api.CodeConflict, "a restart cannot help: %s", loss)
+		}
+		services = []api.ServiceSpec{*spec}
+	}
+	return services, checkRestart(v, a, services)
 }
 
 // serviceInfo describes a service of a release.

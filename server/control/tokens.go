@@ -155,13 +155,15 @@ func (s *Server) checkToken(ctx context.Context, v *state.View, t *state.Token) 
 	case strings.EqualFold(t.Name, "rack"):
 		return api.Errorf(api.CodeInvalid, "a token cannot have the name %q, because the rack uses it for itself", t.Name)
 	case !api.UserRole(t.Role) && !briefJoin(t):
-		roles := []string{api.RoleAdmin, api.RoleDeployer, api.RoleViewer}
+		roles := []string{api.RoleAdmin, api.RoleDeployer, api.RoleProposer, api.RoleViewer}
 		hint := ""
 		if near := api.Nearest(t.Role, roles); near != "" {
 			hint = "; did you mean " + near + "?"
 		}
 		return api.Errorf(api.CodeInvalid, "token %q: role %.80q is not one of %s%s", t.Name, t.Role,
 			strings.Join(roles, ", "), hint)
+	case t.Role == api.RoleProposer && v.Format() < state.FormatGates:
+		return needGates(v)
 	case t.Role == api.RoleAdmin && t.Limited():
 		return api.Errorf(api.CodeInvalid,
 			"token %q: the role admin is for the whole rack and cannot be limited to apps; use the role deployer", t.Name)

@@ -101,6 +101,7 @@ var pathDocs = map[string]string{
 	"app": "name of the app", "id": "ID", "pid": "ID of the process", "service": "name of the service",
 	"key":  "key of the object, which may be empty",
 	"name": "name", "host": "host", "port": "port", "server": "host of the registry",
+	"org": "name of the organisation, which is ignored", "rack": "name of the rack, which is ignored",
 }
 
 // all returns every parameter of a route.

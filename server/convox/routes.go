@@ -7,6 +7,6 @@ func routes() []route {
 	return slices.Concat(
 		systemRoutes(), appRoutes(), buildRoutes(), releaseRoutes(), processRoutes(), fileRoutes(), serviceRoutes(),
 		resourceRoutes(), sharedRoutes(), instanceRoutes(), proxyRoutes(), registryRoutes(), certificateRoutes(),
-		serviceCertificateRoutes(), metricsRoutes(), measuresRoutes(), unsupportedRoutes(),
+		serviceCertificateRoutes(), metricsRoutes(), measuresRoutes(), workflowRoutes(), unsupportedRoutes(),
 	)
 }

@@ -29,6 +29,7 @@ func (s CLI) All() []*cobra.Command {
 		s.switchCommand(), s.alertsCommand(), s.logoutCommand(), s.openCommand(), s.whoamiCommand(),
 		s.teamsCommand(), s.loginsCommand(),
 		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
+		s.pipelineCommand(), s.proposeCommand(), s.proposalsCommand(), s.workflowsCommand(), s.mcpCommand(),
 		s.addressesCommand(), s.volumesCommand(), s.whatIfCommand(), s.whyCommand(), s.whyNotCommand(),
 	}
 }

@@ -56,6 +56,9 @@ func (s CLI) deployCommand() *cobra.Command {
 func (s CLI) AfterBuild(
 	ctx context.Context, rack *client.Client, app api.AppName, b api.BuildInfo, p PromoteFlags,
 ) error {
+	if b.Proposal != "" {
+		return s.followProposal(ctx, rack, app, b.Proposal, p)
+	}
 	var d api.Deployment
 	err := s.Step("Promoting "+string(b.Release), func() (string, error) {
 		if b.Deployment == "" {

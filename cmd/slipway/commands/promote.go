@@ -29,17 +29,19 @@ const (
 
 func (s CLI) promoteCommand() *cobra.Command {
 	c := s.newPromoteCommand()
-	c.Example = "  slipway promote"
+	c.Example = "  slipway promote\n  slipway promote --from staging -a production"
 	return c
 }
 
 // newPromoteCommand returns the command for `promote` and `releases promote`.
 func (s CLI) newPromoteCommand() *cobra.Command {
-	p := PromoteFlags{}
+	p, from := PromoteFlags{}, ""
 	c := s.NewCommand(shell.Command{
 		Use: "promote [RELEASE]", Names: shell.ReleaseNames, Short: "Deploy a release",
 		Long: "Deploy a release (default: the newest). You cannot promote a release that is older than the active\n" +
 			"one; to go back, use `slipway releases rollback`.\n\n" +
+			"With --from, deploy the images that another app runs, with the variables of this one. If the app has\n" +
+			"gates that are closed, the deployment waits in a proposal, and the command exits with 3.\n\n" +
 			"If the deployment is a canary, --continue moves the next share of the clients without waiting any longer.",
 		Example: "  slipway releases promote RABCDEFGHIJ\n  slipway promote --continue", Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
@@ -50,6 +52,12 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 			if p.Continue && p.rehearse {
 				return shell.Usage("--continue starts no deployment, so there is none to rehearse")
 			}
+			if from != "" && (p.Continue || len(args) > 0) {
+				return shell.Usage("--from promotes what the other app runs, so it takes no release and no --continue")
+			}
+			if from != "" {
+				return s.promoteFrom(ctx, rack, app, api.AppName(from), p)
+			}
 			if p.Continue {
 				return s.continueCanary(ctx, rack, app, args, p)
 			}
@@ -57,6 +65,7 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 		},
 	})
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
+	c.Flags().StringVar(&from, "from", "", "deploy the images that this app runs")
 	c.Flags().BoolVar(&p.Continue, "continue", false, "let the canary in progress go on to its next share")
 	c.Flags().BoolVar(&p.rehearse, "rehearse", false, rehearseUsage)
 	return c
@@ -82,6 +91,20 @@ func (s CLI) promote(ctx context.Context, rack *client.Client, app api.AppName, 
 		return err
 	}
 	return s.afterPromotion(ctx, rack, app, d, p)
+}
+
+// promoteFrom deploys the images of another app; "" is the one that the pipeline names.
+func (s CLI) promoteFrom(ctx context.Context, rack *client.Client, app, from api.AppName, p PromoteFlags) error {
+	var made api.Proposal
+	err := s.Step("Proposing the promotion to "+string(app), func() (_ string, err error) {
+		made, err = rack.PromoteFrom(ctx, app, from, p.rehearse)
+		return string(made.ID), err
+	})
+	if err != nil {
+		return err
+	}
+	s.printWarnings(&made)
+	return s.followProposal(ctx, rack, app, made.ID, p)
 }
 
 // afterPromotion prints the notes of the release, and then follows the deployment or only prints its ID.

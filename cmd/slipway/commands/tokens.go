@@ -60,12 +60,12 @@ func (s CLI) createTokenCommand() *cobra.Command {
 				return err
 			}
 			if t.Role == "" {
-				return shell.Usage("--role is missing: admin, deployer or viewer")
+				return shell.Usage("--role is missing: admin, deployer, proposer or viewer")
 			}
 			return s.createToken(ctx, t, secretOnly)
 		},
 	})
-	c.Flags().StringVar(&t.Role, "role", "", "admin, deployer or viewer")
+	c.Flags().StringVar(&t.Role, "role", "", "admin, deployer, proposer or viewer")
 	c.Flags().StringArrayVarP(&apps, "app", "a", nil, "limit it to this app; may be repeated (default: all apps)")
 	c.Flags().StringArrayVar(&teams, "team", nil, "limit it to the apps of this team, beside --app; may be repeated")
 	c.Flags().StringVar(&expires, "expires", "", "when it expires: 90d, 12h (default: never)")

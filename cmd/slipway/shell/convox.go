@@ -92,7 +92,6 @@ func UnsupportedCommands() map[string]string {
 		"budget":              "the rack does not track costs",
 		"cost":                "the rack does not track costs",
 		"deploy-debug":        "use: slipway why SERVICE",
-		"workflows":           "use your CI for workflows; see docs/ci.md",
 		"runtimes":            "there are no runtimes to attach",
 		"apps params":         params,
 		"rack params":         params,

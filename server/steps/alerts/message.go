@@ -117,6 +117,19 @@ func (p *pass) deploymentMessage(d *api.Deployment) api.Message {
 	return m
 }
 
+// proposalMessage says that a proposal waits for a person, or has failed.
+func proposalMessage(p *api.Proposal) api.Message {
+	m := api.Message{Type: api.MessageProposal, App: p.App, Proposal: p.ID,
+		Summary: "a proposal waits for an approval: " + p.Summary, Evidence: []string{"proposed by " + p.Author, p.Reason},
+		Next: []string{withApp("slipway proposals info "+string(p.ID), p.App)}}
+	if p.Status == api.ProposalFailed {
+		m.Summary = "a proposal has failed: " + p.Summary
+		return m
+	}
+	m.Next = append(m.Next, withApp("slipway proposals approve "+string(p.ID), p.App))
+	return m
+}
+
 // hidden returns evidence about an app without the values of its variables.
 func (p *pass) hidden(app api.AppName, evidence []string) (out []string) {
 	values, known := p.values(app)

@@ -31,8 +31,9 @@ func Step(v *state.View, w *Watch, values Values) (cmds []state.Command) {
 		p := &pass{v: v, w: w, values: values, channel: c, visible: byApp[c.App],
 			cmd: state.TellChannel{Channel: c.ChannelKey, Turn: c.Turn}}
 		p.deployments()
+		p.proposals()
 		p.begin(p.follow())
-		if len(p.cmd.Messages)+len(p.cmd.Incidents)+len(p.cmd.Told) > 0 {
+		if len(p.cmd.Messages)+len(p.cmd.Incidents)+len(p.cmd.Told)+len(p.cmd.Proposals) > 0 {
 			cmds = append(cmds, p.cmd)
 		}
 	}
@@ -149,6 +150,17 @@ func (p *pass) deployments() {
 		}
 	}
 	p.cmd.Told = p.channel.Untold
+}
+
+// proposals tells of the proposals that wait for a person, or have failed.
+func (p *pass) proposals() {
+	for _, key := range p.channel.Proposals {
+		if one, ok := p.v.Proposal(key); ok && (one.Status == api.ProposalFailed ||
+			one.Status == api.ProposalWaiting && one.Approver == "") {
+			p.send(proposalMessage(&one.Proposal))
+		}
+	}
+	p.cmd.Proposals = p.channel.Proposals
 }
 
 // isFailedDeployment reports whether a trouble is about a deployment that has failed after a time, and not about a hook

@@ -1,0 +1,146 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) pipelineCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "pipeline", Short: "Show and set the gates of an app", Run: s.showPipeline,
+		Long:    "Show where an app gets its builds, and which gates its deployments must pass. Only admins change that.",
+		Example: "  slipway pipeline -a production\n  slipway pipeline set --from staging --approval -a production",
+	})
+	var length shell.Period
+	freeze := s.NewCommand(shell.Command{
+		Use: "freeze", Short: "Hold back the deployments of an app",
+		Long: "Hold back the deployments of an app. They wait in proposals, and act when the freeze ends. A rollback\n" +
+			"to the release before the active one still passes.",
+		Example: "  slipway pipeline freeze --for 2d --reason \"sale\"",
+		Run: s.changeGates("Freezing ", func(ctx context.Context, rack *client.Client, app api.AppName) error {
+			return rack.Freeze(ctx, app, time.Duration(length))
+		}),
+	})
+	freeze.Flags().Var(&length, "for", "how long (default: until you end it)")
+	c.AddCommand(s.pipelineSetCommand(), freeze,
+		s.NewCommand(shell.Command{
+			Use: "unfreeze", Short: "End a freeze", Long: "End a freeze. Proposals that waited only for that act now.",
+			Example: "  slipway pipeline unfreeze",
+			Run: s.changeGates("Unfreezing ", func(ctx context.Context, rack *client.Client, app api.AppName) error {
+				return rack.Unfreeze(ctx, app)
+			}),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "remove", Short: "Remove the gates of an app", Example: "  slipway pipeline remove",
+			Long: "Remove the gates of an app. A freeze stays. Proposals that wait become stale.",
+			Run: s.changeGates("Removing the gates of ", func(ctx context.Context, rack *client.Client, app api.AppName) error {
+				return rack.SetPipeline(ctx, app, api.Pipeline{})
+			}),
+		}),
+	)
+	return c
+}
+
+// changeGates returns the Run function of a command that changes the pipeline of an app.
+func (s CLI) changeGates(
+	what string, change func(context.Context, *client.Client, api.AppName) error,
+) func(context.Context, []string) error {
+	return func(ctx context.Context, _ []string) error {
+		rack, app, err := s.Open(ctx)
+		if err == nil {
+			err = s.Step(what+string(app), func() (string, error) { return "", change(ctx, rack, app) })
+		}
+		if err != nil {
+			return err
+		}
+		return s.showPipeline(ctx, nil)
+	}
+}
+
+func (s CLI) pipelineSetCommand() *cobra.Command {
+	var p api.Pipeline
+	var wait shell.Period
+	var tests []string
+	set := s.changeGates("Setting the gates of ", func(ctx context.Context, rack *client.Client, app api.AppName) error {
+		return rack.SetPipeline(ctx, app, p)
+	})
+	c := s.NewCommand(shell.Command{
+		Use: "set", Short: "Set the gates of an app",
+		Long: "Replace all gates of an app. With --from, it takes only builds that the other app runs with a verified\n" +
+			"receipt. Tests run there, with its variables and its data. Proposals that wait become stale.",
+		Example: "  slipway pipeline set --approval\n" +
+			"  slipway pipeline set --from staging --automatic --wait 30m --test web=./smoke.sh --approval",
+		Run: func(ctx context.Context, args []string) error {
+			for _, test := range tests {
+				service, command, ok := strings.Cut(test, "=")
+				if !ok {
+					return shell.Usage("--test takes SERVICE=COMMAND, got %q", test)
+				}
+				p.Tests = append(p.Tests, api.GateTest{Service: api.ServiceName(service), Command: command})
+			}
+			p.Wait, p.Approval = time.Duration(wait), p.Approval || len(p.Approvers) > 0
+			if p.From == "" && !p.Approval {
+				return shell.Usage("name --from or --approval; to remove all gates, run: slipway pipeline remove")
+			}
+			return set(ctx, args)
+		},
+	})
+	c.Flags().StringVar((*string)(&p.From), "from", "", "the app that must run a build first")
+	c.Flags().BoolVar(&p.Automatic, "automatic", false, "promote each new build of that app")
+	c.Flags().Var(&wait, "wait", "how long that app must run a build without a crash")
+	c.Flags().StringArrayVar(&tests, "test", nil, "SERVICE=COMMAND, which must pass in that app; may be repeated")
+	c.Flags().BoolVar(&p.Approval, "approval", false, "a second person must approve each deployment")
+	c.Flags().StringArrayVar(&p.Approvers, "approver", nil, "only this token or person may approve; may be repeated")
+	return c
+}
+
+func (s CLI) showPipeline(ctx context.Context, _ []string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	list, err := rack.Pipelines(ctx, app)
+	if err != nil {
+		return err
+	}
+	if len(list) == 0 {
+		return s.Print(api.AppPipeline{App: app}, func() error { return s.Println(fmt.Sprintf("%s has no gates.", app)) })
+	}
+	return s.Print(list[0], func() error { return s.PrintFields(pipelineFields(&list[0].Pipeline)...) })
+}
+
+func pipelineFields(p *api.Pipeline) (fields []string) {
+	if p.From != "" {
+		how := ", by hand"
+		if p.Automatic {
+			how = ", automatically"
+		}
+		fields = append(fields, "From", string(p.From)+how)
+	}
+	if p.Wait > 0 {
+		fields = append(fields, "Wait", shell.FormatDuration(p.Wait))
+	}
+	for _, t := range p.Tests {
+		fields = append(fields, "Test", string(t.Service)+": "+shell.OneLine(t.Command))
+	}
+	if p.Approval {
+		fields = append(fields, "Approval", cmp.Or(strings.Join(p.Approvers, ", "), "any second person who may deploy"))
+	}
+	if f := p.Freeze; f != nil {
+		text := "by " + f.Author
+		if !f.Until.IsZero() {
+			text += ", until " + f.Until.UTC().Format(time.DateTime) + " UTC"
+		}
+		fields = append(fields, "Frozen", strings.TrimSuffix(text+": "+f.Reason, ": "))
+	}
+	return fields
+}

@@ -1,0 +1,193 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) proposalsCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "proposals", Short: "List, approve and reject proposals", Run: s.listProposals,
+		Long:    "List the changes that wait for an approval or another gate, and those that have ended lately.",
+		Example: "  slipway proposals\n  slipway proposals info PABCDEFGHIJ\n  slipway proposals approve PABCDEFGHIJ",
+	})
+	reveal, flags := false, PromoteFlags{}
+	info := s.proposalCommand("info", "Show a proposal",
+		"Show a proposal with its gates, its difference and its what-if.",
+		func(ctx context.Context, rack *client.Client, app api.AppName, id api.ProposalID) error {
+			p, err := rack.Proposal(ctx, app, id, reveal)
+			if err != nil {
+				return err
+			}
+			return s.Print(p, func() error { return s.printProposal(&p) })
+		})
+	info.Flags().BoolVar(&reveal, "reveal", false, "show the values that it sets")
+	approve := s.proposalCommand("approve", "Approve a proposal",
+		"Approve a proposal of somebody else, and follow its change. If the proposal is stale, or waits for\n"+
+			"another gate, the command exits with 3.",
+		func(ctx context.Context, rack *client.Client, app api.AppName, id api.ProposalID) error {
+			var p api.Proposal
+			err := s.Step("Approving "+string(id), func() (_ string, err error) {
+				p, err = rack.Approve(ctx, app, id)
+				return shell.OneLine(p.Summary), err
+			})
+			if err != nil {
+				return err
+			}
+			if s.printWarnings(&p); !flags.Wait {
+				return s.Print(p, shell.Nothing)
+			}
+			return s.followProposal(ctx, rack, app, id, flags)
+		})
+	approve.Flags().BoolVarP(&flags.Wait, "wait", "w", true, "wait for the change, and until its deployment has ended")
+	c.AddCommand(info, approve, s.proposalCommand("reject", "Reject a proposal",
+		"End a proposal without its change. A proposer can take back only its own.",
+		func(ctx context.Context, rack *client.Client, app api.AppName, id api.ProposalID) error {
+			var p api.Proposal
+			err := s.Step("Rejecting "+string(id), func() (_ string, err error) {
+				p, err = rack.Reject(ctx, app, id)
+				return "", err
+			})
+			if err != nil {
+				return err
+			}
+			return s.Print(p, shell.Nothing)
+		}))
+	return c
+}
+
+// proposalCommand returns a command for one proposal.
+func (s CLI) proposalCommand(
+	verb, short, long string, run func(context.Context, *client.Client, api.AppName, api.ProposalID) error,
+) *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: verb + " PROPOSAL", Short: short, Long: long, Args: shell.Between(1, 1),
+		Example: "  slipway proposals " + verb + " PABCDEFGHIJ",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			return run(ctx, rack, app, api.ProposalID(args[0]))
+		},
+	})
+}
+
+func (s CLI) listProposals(ctx context.Context, _ []string) error {
+	app, err := s.AppOrAll(ctx)
+	if err != nil {
+		return err
+	}
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	list, err := rack.Proposals(ctx, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(list, func() error {
+		var rows [][]string
+		for _, p := range list {
+			status := string(p.Status)
+			if i := slices.IndexFunc(p.Gates, func(g api.Gate) bool { return !g.Open }); i >= 0 {
+				status += ": " + p.Gates[i].Name
+			}
+			rows = append(rows, []string{string(p.ID), string(p.App), status, p.Author, s.Ago(p.Created), p.Summary})
+		}
+		return s.Table([]string{"ID", "APP", "STATUS", "AUTHOR", "CREATED", "CHANGE"}, rows)
+	})
+}
+
+func (s CLI) printProposal(p *api.Proposal) error {
+	fields := []string{"ID", string(p.ID), "Change", p.Summary, "Status", string(p.Status), "Author", p.Author}
+	add := func(name, text string) {
+		if text != "" {
+			fields = append(fields, name, shell.OneLine(text))
+		}
+	}
+	add("Reason", p.Reason)
+	add("Approver", p.Approver)
+	add("Problem", p.Problem)
+	add("Cause", p.Cause)
+	add("Backup", string(p.Backup))
+	add("Deployment", string(p.Deployment))
+	for _, g := range p.Gates {
+		add("Gate "+g.Name, map[bool]string{true: "open: ", false: "closed: "}[g.Open]+g.Text)
+	}
+	if p.Private && p.WhatIf == nil {
+		add("Note", "the manifest reads variables, so only deployers see the changes of services and the what-if")
+	}
+	s.printWarnings(p)
+	err := s.PrintFields(fields...)
+	if err == nil && p.Diff != nil {
+		for i := range p.Diff.Env {
+			p.Diff.Env[i].To = p.Change.Set[p.Diff.Env[i].Name]
+		}
+		err = s.printDiff(*p.Diff)
+	}
+	if err == nil && p.WhatIf != nil {
+		err = s.PrintWhatIf(*p.WhatIf)
+	}
+	return err
+}
+
+func (s CLI) printWarnings(p *api.Proposal) {
+	for _, warning := range p.Warnings {
+		fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(warning))
+	}
+}
+
+// proposalPoll is how often a client asks for a proposal that it follows.
+const proposalPoll = 250 * time.Millisecond
+
+// followProposal waits while the rack works on a proposal, and then follows its deployment. It returns an error if the
+// proposal waits for a person or a time, or has ended without its change.
+func (s CLI) followProposal(
+	ctx context.Context, rack *client.Client, app api.AppName, id api.ProposalID, flags PromoteFlags,
+) error {
+	var p api.Proposal
+	for said := ""; ; {
+		err := s.Retry(ctx, true, func(func()) (err error) {
+			p, err = rack.Proposal(ctx, app, id, false)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(p.Gates, func(g api.Gate) bool { return !g.Open })
+		if p.Status != api.ProposalWaiting || i >= 0 && (!flags.Wait || p.Closed(api.GateApproval) ||
+			p.Closed(api.GateFreeze) || p.Closed(api.GateWait) || p.Closed(api.GateReceipt)) {
+			break
+		}
+		if i >= 0 && p.Gates[i].Text != said {
+			said = p.Gates[i].Text
+			s.Say("Waiting: %s", shell.OneLine(said))
+		}
+		select {
+		case <-ctx.Done():
+			s.printFollowHint("proposal", "proposals info "+string(id), app)
+			return ctx.Err()
+		case <-time.After(proposalPoll):
+		}
+	}
+	if err := p.Unfinished(); err != nil {
+		return err
+	}
+	if p.Deployment == "" {
+		return s.Print(p, func() error { return s.Println("The rack has begun to " + shell.OneLine(p.Summary) + ".") })
+	}
+	d, err := rack.Deployment(ctx, app, string(p.Deployment))
+	if err != nil {
+		return err
+	}
+	return s.afterPromotion(ctx, rack, app, d, flags)
+}

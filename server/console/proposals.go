@@ -1,0 +1,86 @@
+package console
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"slipway/api"
+)
+
+// showProposals shows the gates of an app, and lists its proposals.
+func showProposals(l *call) (*page, error) {
+	proposals, err := l.rack.Proposals(l, l.app())
+	pipelines, err2 := l.rack.Pipelines(l, l.app())
+	return &page{Title: "Proposals of " + string(l.app()), Tab: "proposals", Parts: []part{{ID: "proposals",
+		Data: map[string]any{"App": l.app(), "Proposals": proposals, "Pipelines": pipelines, "Deploys": l.deploys()}}},
+	}, firstError(err, err2)
+}
+
+// showProposal shows a proposal with its gates, its difference and its what-if.
+func showProposal(l *call) (*page, error) {
+	p, err := l.rack.Proposal(l, l.app(), api.ProposalID(l.r.PathValue("id")), false)
+	if err != nil {
+		return nil, err
+	}
+	data := map[string]any{"App": l.app(), "Proposal": p, "Diff": p.Diff, "Hidden": p.Private && !l.deploys(),
+		"Decides": l.deploys() && p.Status == api.ProposalWaiting, "Approves": p.Closed(api.GateApproval)}
+	if p.Diff != nil {
+		data["Lines"] = diffLines(p.Diff.Manifest)
+	}
+	return &page{Title: "Proposal " + string(p.ID), Tab: "proposals", Parts: []part{{ID: "proposal", Data: data}}}, nil
+}
+
+// proposalForm returns a proposal with the values that it sets, and the start of a form about it.
+func (l *call) proposalForm(verb, label string) (api.Proposal, *form, error) {
+	p, err := l.rack.Proposal(l, l.app(), api.ProposalID(l.field("proposal")), true)
+	return p, &form{Title: fmt.Sprintf("%s: %s", label, p.Summary), Label: label, Tab: "proposals",
+		Back: l.at("proposals/" + string(p.ID)), Command: l.command("proposals %s %s", verb, p.ID)}, err
+}
+
+func askApprove(l *call) (*form, error) {
+	p, f, err := l.proposalForm("approve", "Approve")
+	if err != nil {
+		return nil, err
+	}
+	f.Says, f.Warnings = fmt.Sprintf("The rack makes the change of %s when its other gates are open.", p.Author), p.Warnings
+	for _, name := range slices.Sorted(maps.Keys(p.Change.Set)) {
+		f.Items = append(f.Items, item{Word: "set", Name: name, Says: p.Change.Set[name]})
+	}
+	if p.Change.Kind == api.ProposeRestore {
+		f.Confirm, f.Danger = string(l.app()), true
+	}
+	f.do = func() (outcome, error) {
+		_, err := l.rack.Approve(l, l.app(), p.ID)
+		return said("Approved.", err)
+	}
+	return f, nil
+}
+
+func askReject(l *call) (*form, error) {
+	p, f, err := l.proposalForm("reject", "Reject")
+	if err != nil {
+		return nil, err
+	}
+	f.Says = "The proposal ends, and nothing changes."
+	f.do = func() (outcome, error) {
+		_, err := l.rack.Reject(l, l.app(), p.ID)
+		return said("Rejected.", err)
+	}
+	return f, nil
+}
+
+func askPromoteFrom(l *call) (*form, error) {
+	w, err := l.rack.FindWorkflow(l, string(l.app()))
+	if err != nil {
+		return nil, err
+	}
+	return &form{Title: "Promote " + w.Name, Label: "Promote", Back: l.at("proposals"), Tab: "proposals",
+		Says:    "Deploys the same images with the variables of this app, when its gates are open.",
+		Command: "slipway workflows run " + w.ID,
+		do: func() (outcome, error) {
+			p, err := l.rack.PromoteFrom(l, l.app(), "", false)
+			return outcome{To: l.at("proposals/" + string(p.ID))}, err
+		},
+	}, nil
+}

@@ -1,0 +1,172 @@
+package control
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// The limits of a pipeline.
+const (
+	gateWaitMax  = 7 * 24 * time.Hour
+	gateTestsMax = 10
+	approversMax = 50
+)
+
+// needGates returns an error while the rack has no pipelines and proposals.
+func needGates(v *state.View) error {
+	if v.Format() >= state.FormatGates {
+		return nil
+	}
+	return api.Errorf(api.CodeConflict,
+		"the rack has format %d, and pipelines and proposals need format %d; finish the upgrade first: slipway rack upgrade",
+		v.Format(), state.FormatGates)
+}
+
+// listedApps returns the app that a request names, or else all that the caller may see.
+func (s *Server) listedApps(ctx context.Context, name string) (v *state.View, apps []*api.App, err error) {
+	if name != "" {
+		v, a, err := s.readApp(ctx, name)
+		return v, []*api.App{a}, err
+	}
+	if v, err = s.read(ctx); err != nil {
+		return nil, nil, err
+	}
+	for a := range v.Apps() {
+		if s.cfg.Callers.Visible(ctx, a.Name) {
+			apps = append(apps, a)
+		}
+	}
+	return v, apps, nil
+}
+
+// ListPipelines lists the pipelines of the apps that have one.
+func (s *Server) ListPipelines(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	_, apps, err := s.listedApps(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	list := []api.AppPipeline{}
+	for _, a := range apps {
+		if a.Pipeline == nil {
+			continue
+		}
+		p := api.AppPipeline{App: a.Name, Pipeline: *a.Pipeline}
+		if !p.Freeze.Holds(s.cfg.Now()) {
+			p.Freeze = nil
+		}
+		if p.From != "" || p.Approval || p.Freeze != nil {
+			list = append(list, p)
+		}
+	}
+	return documents(list, nil)
+}
+
+// SetPipeline replaces the pipeline of an app.
+func (s *Server) SetPipeline(ctx context.Context, r *pb.SetPipelineRequest) (*pb.Empty, error) {
+	p, err := pb.Unmarshal[api.Pipeline](r.GetPipeline())
+	if err == nil {
+		err = checkPipeline(&p)
+	}
+	if err == nil {
+		err = needGates(s.cfg.Store.View())
+	}
+	if err != nil {
+		return done(err)
+	}
+	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.SetPipeline{App: api.AppName(r.GetApp()), Pipeline: p})
+}
+
+func checkPipeline(p *api.Pipeline) error {
+	switch {
+	case p.From == "" && (p.Automatic || p.Wait != 0 || len(p.Tests) > 0):
+		return api.Errorf(api.CodeInvalid,
+			"a waiting time, tests and automatic promotion need an app that the builds come from; name it with --from")
+	case p.Wait < 0 || p.Wait > gateWaitMax:
+		return api.Errorf(api.CodeInvalid, "a waiting time of %s is not within 0 and 7 days", p.Wait)
+	case len(p.Tests) > gateTestsMax || len(p.Approvers) > approversMax:
+		return api.Errorf(api.CodeInvalid, "a pipeline has at most %d tests and %d approvers", gateTestsMax, approversMax)
+	case len(p.Approvers) > 0 && !p.Approval:
+		return api.Errorf(api.CodeInvalid, "the pipeline has approvers, but needs no approval; add --approval")
+	}
+	for _, name := range p.Approvers {
+		if name == "" || len(name) > api.ReasonMax || api.CheckReason(name) != nil {
+			return api.Errorf(api.CodeInvalid, "approver %.80q is not the name of a token or a person", name)
+		}
+	}
+	for _, t := range p.Tests {
+		if err := api.CheckName("service", string(t.Service)); err != nil {
+			return err
+		}
+		if strings.TrimSpace(t.Command) == "" || len(t.Command) > remarkMax || strings.ContainsRune(t.Command, 0) {
+			return api.Errorf(api.CodeInvalid, "the test of service %s needs a command of 1 to %d bytes", t.Service, remarkMax)
+		}
+	}
+	return nil
+}
+
+// FreezeApp begins or ends a freeze.
+func (s *Server) FreezeApp(ctx context.Context, r *pb.FreezeAppRequest) (*pb.Empty, error) {
+	if err := needGates(s.cfg.Store.View()); err != nil {
+		return done(err)
+	}
+	cmd := state.FreezeApp{App: api.AppName(r.GetApp()), Over: r.GetOver()}
+	if length := time.Duration(r.GetLength()); length < 0 {
+		return done(api.Errorf(api.CodeInvalid, "a freeze cannot last %s", length))
+	} else if length > 0 {
+		cmd.Until = s.cfg.Now().Add(length).UTC()
+	}
+	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
+}
+
+// hold makes a proposal of a deployment that must wait for the gates of its app, and returns the error that says so.
+// So no client takes it for a deployment, however old it is. Apply checks the gates again.
+func (s *Server) hold(ctx context.Context, req request, step string, cmd state.CreateDeployment, r *api.Release) error {
+	v := s.cfg.Store.View()
+	a, ok := v.App(r.App)
+	if _, begun := v.Deployment(cmd.Deployment.ID); !ok || begun {
+		return nil
+	}
+	held, refused := v.Held(a, r, s.cfg.Now())
+	if refused != nil {
+		return refused
+	}
+	if !held {
+		return nil
+	}
+	p := newProposal(a, req, s.otherNames(ctx, v),
+		api.ProposedChange{Kind: api.ProposeRelease, Release: r.ID, Rehearse: cmd.Deployment.Rehearsal != nil})
+	p.Back, p.Repeats, p.Basis = cmd.AtOnce, cmd.Repeats, v.Basis(a, &p.Change)
+	if err := s.describeRelease(v, a, p, r); err != nil {
+		return err
+	}
+	stored, err := s.store(ctx, req, "hold/"+step, p)
+	if err != nil {
+		return err
+	}
+	return stored.Unfinished()
+}
+
+// holdBuild replaces the deployment at the end of a build with a proposal, if it must wait for the gates of its app.
+func (s *Server) holdBuild(b *api.Build, end *state.EndBuild) error {
+	v := s.cfg.Store.View()
+	a, ok := v.App(b.App)
+	if !ok || end.Deployment == nil {
+		return nil
+	}
+	held, refused := v.Held(a, end.Release, s.cfg.Now())
+	if refused != nil {
+		return refused
+	}
+	if !held {
+		return nil
+	}
+	req := request{actor: b.Author, reason: b.Reason, ids: api.NewIDs(s.cfg.Rand())}
+	end.Deployment, end.Proposal = nil, newProposal(a, req, nil,
+		api.ProposedChange{Kind: api.ProposeRelease, Release: end.Release.ID, Rehearse: b.Options.Rehearse})
+	return s.describeRelease(v, a, end.Proposal, end.Release)
+}

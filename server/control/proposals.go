@@ -1,0 +1,280 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"slipway/api"
+	"slipway/api/managed"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// Propose stores a change that acts when a person has approved it. Until then, nothing of it is in the app: a release
+// would go out with the next deployment of anybody.
+func (s *Server) Propose(ctx context.Context, r *pb.ProposeRequest) (*pb.Document, error) {
+	return document(s.createProposal(ctx, r, true))
+}
+
+// PromoteFrom stores the promotion of the images of another app, which waits only for the gates of the app.
+func (s *Server) PromoteFrom(ctx context.Context, r *pb.ProposeRequest) (*pb.Document, error) {
+	return document(s.createProposal(ctx, r, false))
+}
+
+func (s *Server) createProposal(ctx context.Context, r *pb.ProposeRequest, asked bool) (none api.Proposal, err error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return none, err
+	}
+	change, err := pb.Unmarshal[api.ProposedChange](r.GetChange())
+	if err := cmp.Or(needGates(v), err); err != nil {
+		return none, err
+	}
+	if !asked {
+		change.Kind = api.ProposePromotion
+	}
+	req := s.request(ctx, r.GetRequestId())
+	if o, known := v.Outcome(req.commandID("proposal")); known && o.Err == nil {
+		return s.shownProposal(ctx, a.Name, api.ProposalID(o.Value))
+	}
+	set := change.Set
+	if change, err = s.checkChange(ctx, v, a, change); err != nil {
+		return none, err
+	}
+	p := newProposal(a, req, s.otherNames(ctx, v), change)
+	if p.Asked, p.Basis = asked, v.Basis(a, &change); change.Kind == api.ProposeVariables {
+		if p.Sealed, err = seal(s.secrets.keyring, set, "proposal/"+string(p.ID)); err != nil {
+			return none, err
+		}
+	}
+	if err := s.describe(ctx, v, a, p); err != nil {
+		if !p.Private || s.cfg.Callers.CanExec(ctx) {
+			return none, err
+		}
+		p.Problem = clipped(err.Error()) // even whether there is one tells something about the values
+	}
+	return s.store(ctx, req, "proposal", p)
+}
+
+func newProposal(a *api.App, req request, names []string, change api.ProposedChange) *state.Proposal {
+	return &state.Proposal{Proposal: api.Proposal{
+		ID: req.ids.Proposal(), App: a.Name, Change: change, Author: req.actor, Reason: req.reason,
+		Authors: append([]string{req.actor}, names...),
+	}}
+}
+
+func (s *Server) store(ctx context.Context, req request, step string, p *state.Proposal) (api.Proposal, error) {
+	res, err := s.propose(ctx, req, step, state.CreateProposal{Proposal: *p})
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	return s.shownProposal(ctx, p.App, api.ProposalID(res.Value))
+}
+
+// checkChange checks what a caller asks for, and returns it with only the fields of its kind, and without values.
+func (s *Server) checkChange(
+	ctx context.Context, v *state.View, a *api.App, asked api.ProposedChange,
+) (c api.ProposedChange, err error) {
+	switch c.Kind = asked.Kind; c.Kind {
+	case api.ProposeRelease, api.ProposeRollback:
+		if c.Kind == api.ProposeRollback && asked.Release == "" {
+			return c, api.Errorf(api.CodeInvalid, "no release is named; list them with: slipway releases -a %s", a.Name)
+		}
+		r, err := findRelease(v, a, string(asked.Release))
+		if err != nil {
+			return c, err
+		}
+		c.Release, c.Rehearse = r.ID, asked.Rehearse && c.Kind == api.ProposeRelease
+	case api.ProposePromotion:
+		c.From, err = s.checkFrom(ctx, v, a, asked.From)
+		c.Rehearse = asked.Rehearse
+	case api.ProposeVariables:
+		c.Unset, err = asked.Unset, s.checkVariables(ctx, v, a, asked)
+	case api.ProposeScale:
+		if c.Service, c.Count = asked.Service, asked.Count; c.Count == nil || *c.Count < 0 || *c.Count > countMax {
+			err = api.Errorf(api.CodeInvalid, "name a count of copies within 0 to %d", countMax)
+		}
+	case api.ProposeRestart:
+		c.Service = asked.Service
+	case api.ProposeRestore:
+		c.Backup = asked.Backup
+	default:
+		err = api.Errorf(api.CodeInvalid,
+			"%.80q is no kind of proposal; choose release, promotion, rollback, variables, scale, restart or restore", c.Kind)
+	}
+	return c, err
+}
+
+// checkFrom returns the app whose images a caller wants. An admin has chosen the one of the pipeline for everybody.
+func (s *Server) checkFrom(ctx context.Context, v *state.View, a *api.App, name api.AppName) (api.AppName, error) {
+	if from, ok := v.Staging(a); ok && (name == "" || name == from.Name) {
+		return from.Name, nil
+	}
+	switch {
+	case name == "":
+		return "", api.Errorf(api.CodeInvalid, "app %s has no app that it takes its builds from; name one with --from", a.Name)
+	case name == a.Name:
+		return "", api.Errorf(api.CodeInvalid, "app %s cannot be promoted from itself; name the other app with -a", a.Name)
+	case !s.cfg.Callers.Visible(ctx, name):
+		return "", api.Errorf(api.CodeDenied, "your token does not reach app %.80q; ask an admin for one that does", name)
+	}
+	_, err := s.findApp(ctx, v, string(name))
+	return name, err
+}
+
+// checkVariables checks a change of variables as far as that is possible without the present values.
+func (s *Server) checkVariables(ctx context.Context, v *state.View, a *api.App, c api.ProposedChange) error {
+	if len(c.Set)+len(c.Unset) == 0 {
+		return api.Errorf(api.CodeInvalid, "name at least one variable")
+	}
+	if slices.ContainsFunc(slices.Collect(maps.Values(c.Set)), managed.IsReference) {
+		return api.Errorf(api.CodeInvalid, "a reference to AWS cannot be proposed; a deployer can set it: slipway env set")
+	}
+	names := map[string]string{}
+	if newest, ok := newestRelease(v, a.Name); ok {
+		for _, name := range newest.EnvNames {
+			names[name] = ""
+		}
+	}
+	_, err := changedEnv(names, &pb.SetEnvRequest{App: string(a.Name), Set: c.Set, Unset: c.Unset})
+	return cmp.Or(err, s.checkClosedLinks(ctx, v, a.Name, c.Set))
+}
+
+// otherNames returns what identifies the caller besides the name of the token: the login of a person, or who has
+// started a CI job.
+func (s *Server) otherNames(ctx context.Context, v *state.View) []string {
+	id, _, _ := s.cfg.Callers.Pass(ctx)
+	switch t, ok := v.Token(id); {
+	case ok && t.Person != nil:
+		return []string{t.Person.Issuer + "#" + t.Person.Subject}
+	case ok && t.Job != nil && t.Job.User != "":
+		return []string{t.Job.User}
+	}
+	return nil
+}
+
+// ListProposals lists proposals without their differences.
+func (s *Server) ListProposals(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, apps, err := s.listedApps(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	list := []api.Proposal{}
+	for _, a := range apps {
+		for _, p := range v.Proposals(a.Name) {
+			shown := s.proposalInfo(ctx, v, p)
+			shown.Diff, shown.WhatIf = nil, nil
+			list = append(list, shown)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b api.Proposal) int { return b.Created.Compare(a.Created) })
+	return documents(list, nil)
+}
+
+// GetProposal describes a proposal.
+func (s *Server) GetProposal(ctx context.Context, r *pb.GetProposalRequest) (*pb.Document, error) {
+	v, p, err := s.readProposal(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	shown := s.proposalInfo(ctx, v, p)
+	if r.GetReveal() {
+		shown.Change.Set, err = s.proposedValues(p)
+	}
+	return document(shown, err)
+}
+
+func (s *Server) proposedValues(p *state.Proposal) (map[string]string, error) {
+	return open[map[string]string](s.secrets.keyring, p.Sealed, "proposal/"+string(p.ID))
+}
+
+func (s *Server) readProposal(ctx context.Context, app, id string) (*state.View, *state.Proposal, error) {
+	v, a, err := s.readApp(ctx, app)
+	if err != nil {
+		return nil, nil, err
+	}
+	if p, ok := v.Proposal(state.ProposalKey{App: a.Name, ID: api.ProposalID(id)}); ok {
+		return v, p, nil
+	}
+	return nil, nil, api.NotFoundSee("proposal", id, nil, "slipway proposals -a "+app)
+}
+
+func (s *Server) shownProposal(ctx context.Context, app api.AppName, id api.ProposalID) (api.Proposal, error) {
+	v, p, err := s.readProposal(ctx, string(app), string(id))
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	return s.proposalInfo(ctx, v, p), nil
+}
+
+// proposalInfo returns a proposal with its gates, without what the caller may not see.
+func (s *Server) proposalInfo(ctx context.Context, v *state.View, stored *state.Proposal) api.Proposal {
+	p, now := stored.Proposal, s.cfg.Now()
+	if p.Status == api.ProposalWaiting {
+		if why := v.Stale(stored, now); why != "" { // the leader is about to record that
+			p.Status, p.Cause = api.ProposalStale, why
+		} else {
+			p.Gates = v.Gates(stored, now)
+		}
+	}
+	if p.WhatIf != nil {
+		p.WhatIf = new(*p.WhatIf)
+		p.WhatIf.Services = slices.DeleteFunc(slices.Clone(p.WhatIf.Services), func(x api.WhatIfService) bool {
+			return !s.cfg.Callers.Visible(ctx, x.App)
+		})
+	}
+	if !p.Private || s.cfg.Callers.CanExec(ctx) {
+		return p
+	}
+	if p.WhatIf, p.Problem = nil, ""; p.Diff != nil {
+		p.Diff = new(*p.Diff)
+		p.Diff.Services = []api.ServiceDiff{}
+	}
+	if p.Status == api.ProposalFailed {
+		p.Cause = "the cause may have values of variables; a deployer can see it"
+	}
+	return p
+}
+
+// ApproveProposal opens the gate of the second person. Apply refuses a stale proposal, and those with a part in it.
+func (s *Server) ApproveProposal(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	v, p, err := s.readProposal(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	id, _, _ := s.cfg.Callers.Pass(ctx)
+	if t, ok := v.Token(id); ok && t.Job != nil {
+		return nil, pb.Error(api.Errorf(api.CodeDenied, "a CI job cannot approve proposal %s; ask a person", p.ID))
+	}
+	if p.Problem != "" {
+		return nil, pb.Error(api.Errorf(api.CodeConflict, "proposal %s cannot be carried out: %s", p.ID, p.Problem))
+	}
+	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "approval",
+		state.ApproveProposal{Proposal: p.Key(), Names: s.otherNames(ctx, v)}); err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(s.shownProposal(ctx, p.App, p.ID))
+}
+
+// RejectProposal ends a proposal without its change. A proposer can end only its own.
+func (s *Server) RejectProposal(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	_, p, err := s.readProposal(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	req := s.request(ctx, r.GetRequestId())
+	if p.Author != req.actor && !s.cfg.Callers.CanExec(ctx) {
+		return nil, pb.Error(api.Errorf(api.CodeDenied, "proposal %s is of %s; ask a deployer to reject it", p.ID, p.Author))
+	}
+	cause := "rejected by " + req.actor
+	if req.reason != "" {
+		cause += ": " + req.reason
+	}
+	if _, err := s.propose(ctx, req, "rejection",
+		state.EndProposal{Proposal: p.Key(), Status: api.ProposalRejected, Cause: cause}); err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(s.shownProposal(ctx, p.App, p.ID))
+}

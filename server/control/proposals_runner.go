@@ -1,0 +1,208 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// The pace of RunProposals: it looks at most so often, and at least so often while a proposal waits.
+const (
+	proposalsRest  = 20 * time.Millisecond
+	proposalsEvery = time.Second
+)
+
+// gateWork is one step of a proposal.
+type gateWork func(ctx context.Context) error
+
+// RunProposals takes proposals through their gates, and makes those of automatic pipelines, until ctx ends. Only the
+// leader runs it. All its progress is in the state, so it goes on where an earlier leader was. Apps do not wait for one
+// another.
+func (s *Server) RunProposals(ctx context.Context) error {
+	var busy sync.Map
+	var working sync.WaitGroup
+	defer working.Wait()
+	for v := s.cfg.Store.View(); ctx.Err() == nil; v = s.cfg.Store.View() {
+		due, waits := s.dueWork(v)
+		for app, work := range due {
+			if _, taken := busy.LoadOrStore(app, true); taken {
+				continue
+			}
+			working.Go(func() {
+				defer busy.Delete(app)
+				if err := work(ctx); err != nil && ctx.Err() == nil {
+					s.cfg.Log.Warn("proposal not advanced", "app", app, "err", err)
+					rest(ctx, finishAgain)
+				}
+			})
+		}
+		if !waits {
+			if _, err := s.cfg.Store.Next(ctx, v.Index()); err != nil && ctx.Err() == nil {
+				return err
+			}
+			continue
+		}
+		if rest(ctx, proposalsRest); len(due) == 0 {
+			soon, cancel := context.WithTimeout(ctx, proposalsEvery)
+			_, _ = s.cfg.Store.Next(soon, v.Index()) // gates also open with time
+			cancel()
+		}
+	}
+	return nil
+}
+
+func rest(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// dueWork returns the next step for each app that has one, and whether anything waits at all.
+func (s *Server) dueWork(v *state.View) (due map[api.AppName]gateWork, waits bool) {
+	add := func(app api.AppName, work gateWork) {
+		if waits = true; work != nil && due[app] == nil {
+			if due == nil {
+				due = map[api.AppName]gateWork{}
+			}
+			due[app] = work
+		}
+	}
+	for p := range v.ProposalsWaiting() {
+		add(p.App, s.nextStep(v, p))
+	}
+	for a := range v.AutomaticApps() {
+		from, ok := v.Staging(a)
+		if !ok || v.ActiveBuild(from) == a.Pipeline.Seen || v.TargetRelease(a) != a.Release {
+			continue
+		}
+		if b, err := promotable(v, from.Name); err == nil {
+			add(a.Name, func(ctx context.Context) error { return s.proposeAutomatically(ctx, v, a, b) })
+		}
+	}
+	return due, waits
+}
+
+// nextStep returns what a proposal needs now; nil if it only waits.
+func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
+	command := func(cmd state.Command) gateWork {
+		return func(ctx context.Context) error { return s.proposeAsRack(ctx, cmd) }
+	}
+	if why := v.Stale(p, s.cfg.Now()); why != "" {
+		return command(state.EndProposal{Proposal: p.Key(), Status: api.ProposalStale, Cause: why})
+	}
+	if p.Problem != "" && !p.Asked {
+		return command(state.EndProposal{Proposal: p.Key(), Status: api.ProposalFailed, Cause: p.Problem})
+	}
+	a, _ := v.App(p.App)
+	orFail := func(step func(context.Context, *state.View, *api.App, *state.Proposal) error) gateWork {
+		return func(ctx context.Context) error { return s.failOn(ctx, p, step(ctx, v, a, p)) }
+	}
+	closed := slices.DeleteFunc(v.Gates(p, s.cfg.Now()), func(g api.Gate) bool { return g.Open })
+	test, known := v.Process(p.Test)
+	switch {
+	case len(closed) == 0:
+		return orFail(s.carryOut)
+	case p.Test != "" && (!known || !test.Live()):
+		return command(state.EndGateTest{Proposal: p.Key()})
+	case p.Test == "" && slices.ContainsFunc(closed, func(g api.Gate) bool { return g.Name == api.GateTests }):
+		return orFail(s.beginTest)
+	case closed[0].Name != api.GateBackup: // which is the last
+		return nil
+	case p.Backup == "" && backingUp(v, a.Name):
+		return nil
+	case p.Backup == "":
+		return orFail(s.backUpFirst)
+	}
+	if b, err := v.AppBackup(a.Name, string(p.Backup)); err != nil || b.Status != api.BackupRunning {
+		return command(state.EndProposal{Proposal: p.Key(), Status: api.ProposalFailed,
+			Cause: fmt.Sprintf("backup %s has failed; see: slipway apps backups %s", p.Backup, a.Name)})
+	}
+	return nil
+}
+
+// backingUp reports whether a backup of some data of an app is in progress, beside which no other can begin.
+func backingUp(v *state.View, app api.AppName) bool {
+	return slices.ContainsFunc(v.Backups(app, ""), func(b *api.Backup) bool { return b.Status == api.BackupRunning }) ||
+		slices.ContainsFunc(v.Volumes(app), func(r *api.VolumeRecord) bool {
+			return slices.ContainsFunc(r.Backups, func(b api.VolumeBackup) bool { return b.Status == api.BackupRunning })
+		})
+}
+
+func (s *Server) proposeAsRack(ctx context.Context, cmd state.Command) error {
+	_, err := s.propose(ctx, request{actor: "rack"}, "", cmd)
+	return err
+}
+
+// failOn ends a proposal because of an error, unless another attempt may succeed or the proposal has moved on.
+func (s *Server) failOn(ctx context.Context, p *state.Proposal, err error) error {
+	if err == nil || isTemporary(err) {
+		return err
+	}
+	v := s.cfg.Store.View()
+	if now, ok := v.Proposal(p.Key()); !ok || now != p || v.Stale(p, s.cfg.Now()) != "" {
+		return nil
+	}
+	return s.proposeAsRack(ctx, state.EndProposal{Proposal: p.Key(), Status: api.ProposalFailed, Cause: err.Error()})
+}
+
+// proposeAutomatically proposes the new build of the app that a pipeline begins in. If it cannot be deployed, the
+// proposal fails, so that somebody hears of it.
+func (s *Server) proposeAutomatically(ctx context.Context, v *state.View, a *api.App, b *api.Build) error {
+	if now, ok := s.cfg.Store.View().App(a.Name); !ok || now.Pipeline != a.Pipeline {
+		return nil
+	}
+	req := request{actor: "rack", ids: api.NewIDs(s.cfg.Rand())}
+	p := newProposal(a, req, nil, api.ProposedChange{Kind: api.ProposePromotion, From: b.App})
+	p.Build, p.Basis = b.ID, v.Basis(a, &p.Change)
+	if err := s.describe(ctx, v, a, p); isTemporary(err) {
+		return err
+	} else if err != nil {
+		p.Problem = clipped(err.Error())
+	}
+	return s.proposeAsRack(ctx, state.CreateProposal{Proposal: *p, Automatic: true})
+}
+
+// beginTest runs the next test of the pipeline, in the app that the build comes from.
+func (s *Server) beginTest(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
+	from, _ := v.App(p.Change.From)
+	test := a.Pipeline.Tests[p.Passed]
+	process, err := s.newRun(v, from,
+		&pb.RunRequest{Service: string(test.Service), Command: []string{"sh", "-c", test.Command}, Detach: true},
+		request{actor: "rack", ids: api.NewIDs(s.cfg.Rand())})
+	if err != nil {
+		return fmt.Errorf("test %d: %w", p.Passed+1, err)
+	}
+	process.Cause = fmt.Sprintf("test %d of proposal %s", p.Passed+1, p.ID)
+	return s.proposeAsRack(ctx, state.BeginGateTest{Proposal: p.Key(), Passed: p.Passed, Process: *process})
+}
+
+// backUpFirst begins the backup that precedes a change.
+func (s *Server) backUpFirst(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
+	ids := api.NewIDs(s.cfg.Rand())
+	backup := state.BeginAppBackup{App: a.Name, Set: api.BackupSet{ID: ids.Backup(), Before: p.Change.Backup, Proposal: p.ID}}
+	databases, volumes := v.DataOf(a)
+	for range len(databases) + len(volumes) {
+		backup.Parts = append(backup.Parts, ids.Backup())
+	}
+	_, err := s.propose(ctx, request{actor: p.Approver}, "", state.BackUpForProposal{Proposal: p.Key(), Backup: backup})
+	return err
+}
+
+// carryOut makes the change of a proposal, in the name of its author.
+func (s *Server) carryOut(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
+	cmd, _, err := s.plan(ctx, v, a, p)
+	if origin, ok := v.Build(p.Build); err == nil && ok && cmd.Build != nil {
+		err = s.copyImages(ctx, p.Change.From, origin, cmd.Build)
+	}
+	if err == nil {
+		_, err = s.propose(ctx, request{actor: p.Author, reason: p.Reason}, "", cmd)
+	}
+	return err
+}
