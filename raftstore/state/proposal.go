@@ -25,7 +25,7 @@ type Proposal struct {
 	Sealed []byte `json:",omitempty"`
 	// Back is set if its release is the copy of an old one, which needs neither hooks nor a canary. Repeats is as in
 	// CreateDeployment.
-	Back bool `json:",omitempty"`
+	Back    bool          `json:",omitempty"`
 	Repeats api.ReleaseID `json:",omitempty"`
 	// Passed counts the tests of the pipeline that have passed. Test is the process of the next one, if it has begun.
 	Passed int           `json:",omitempty"`

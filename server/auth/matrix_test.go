@@ -108,7 +108,7 @@ func newFixture(t *testing.T) *fixture {
 	for name, token := range map[string]state.Token{
 		"team": {Role: RoleDeployer, Teams: []api.TeamName{"red"}}, "other-team": {Role: RoleDeployer, Teams: []api.TeamName{"blue"}},
 		"admin": {Role: RoleAdmin}, "deployer": {Role: RoleDeployer}, "viewer": {Role: RoleViewer},
-		"proposer": {Role: RoleProposer},
+		"proposer":   {Role: RoleProposer},
 		"join-agent": {Role: RoleJoinAgent}, "join-server": {Role: RoleJoinServer}, "no-role": {}, "other-role": {Role: "owner"},
 		"scoped": {Role: RoleDeployer, Apps: []api.AppName{"hello"}}, "expired": {Role: RoleAdmin, Expires: now},
 	} {
@@ -287,7 +287,7 @@ func TestEveryMethodHasARight(t *testing.T) {
 // The matrix of roles and methods, to be read in testdata/matrix.txt. UPDATE=1 rewrites it.
 func TestMatrix(t *testing.T) {
 	f := newFixture(t)
-	roles := []string{"admin", "deployer", "viewer", "node", "server", "join-agent", "join-server", "other-rack", "other-ca", "an-app's-cert", "no-role", "other-role", "expired", "revoked", "unknown", "nobody", "team", "other-team"}
+	roles := []string{"admin", "deployer", "viewer", "node", "server", "join-agent", "join-server", "other-rack", "other-ca", "an-app's-cert", "no-role", "other-role", "expired", "revoked", "unknown", "nobody", "team", "other-team", "proposer"}
 	var b strings.Builder
 	row := func(name string, cell func(who string) string) {
 		fmt.Fprintf(&b, "%-30s", name)

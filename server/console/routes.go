@@ -35,8 +35,8 @@ func views() map[string]view {
 		"apps/{app}/builds/{id}":               showBuild,
 		"apps/{app}/releases":                  showReleases,
 		"apps/{app}/releases/{id}":             showRelease,
-		"apps/{app}/proposals": showProposals,
-		"apps/{app}/proposals/{id}": showProposal,
+		"apps/{app}/proposals":                 showProposals,
+		"apps/{app}/proposals/{id}":            showProposal,
 		"apps/{app}/variables":                 showVariables,
 		"apps/{app}/domains":                   showDomains,
 		"apps/{app}/data":                      showData,
@@ -87,8 +87,8 @@ func actions() map[string]action {
 		"apps/{app}/restart":  deployer(askRestart),
 		"apps/{app}/stop":     deployer(askStop),
 
-		"apps/{app}/approve": deployer(askApprove),
-		"apps/{app}/reject": deployer(askReject),
+		"apps/{app}/approve":      deployer(askApprove),
+		"apps/{app}/reject":       deployer(askReject),
 		"apps/{app}/promote-from": deployer(askPromoteFrom),
 
 		"apps/{app}/variables/set":    deployer(askSetVariables),

@@ -103,7 +103,7 @@ func (s CLI) promoteFrom(ctx context.Context, rack *client.Client, app, from api
 	if err != nil {
 		return err
 	}
-	s.printWarnings(&made)
+	s.warnOfProposal(&made)
 	return s.followProposal(ctx, rack, app, made.ID, p)
 }
 

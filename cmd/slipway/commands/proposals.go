@@ -42,7 +42,7 @@ func (s CLI) proposalsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if s.printWarnings(&p); !flags.Wait {
+			if s.warnOfProposal(&p); !flags.Wait {
 				return s.Print(p, shell.Nothing)
 			}
 			return s.followProposal(ctx, rack, app, id, flags)
@@ -126,7 +126,7 @@ func (s CLI) printProposal(p *api.Proposal) error {
 	if p.Private && p.WhatIf == nil {
 		add("Note", "the manifest reads variables, so only deployers see the changes of services and the what-if")
 	}
-	s.printWarnings(p)
+	s.warnOfProposal(p)
 	err := s.PrintFields(fields...)
 	if err == nil && p.Diff != nil {
 		for i := range p.Diff.Env {
@@ -140,7 +140,7 @@ func (s CLI) printProposal(p *api.Proposal) error {
 	return err
 }
 
-func (s CLI) printWarnings(p *api.Proposal) {
+func (s CLI) warnOfProposal(p *api.Proposal) {
 	for _, warning := range p.Warnings {
 		fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(warning))
 	}
