@@ -140,11 +140,17 @@ func TestDeploymentsWaitForASecondPersonAndAFreeze(t *testing.T) {
 		first := r.deploy("production", manifest(1, ""))
 		second := r.set("production", map[string]string{"VERSION": "two"})
 		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{Approval: true, Approvers: []string{"ann", "bob"}}))
+		chat, stop := r.hook(named("production", "chat"))
+		defer stop()
 		r.must(ann.CreateBuild(r.ctx, "production",
 			client.Build{Manifest: manifest(2, ""), Options: api.BuildOptions{Promote: true}}))
 		p := r.proposal(api.ProposalWaiting)
 		r.fails(api.CodeConflict, string(p.ID))(r.Promote(r.ctx, "production", ""))
 		r.fails(api.CodeDenied, "has a part in")(ann.Approve(r.ctx, "production", p.ID))
+		time.Sleep(time.Minute) // virtual time
+		if told := chat.take(); len(told) != 1 || told[0].Proposal != p.ID {
+			t.Errorf("the channel was told %+v", told)
+		}
 		r.fails(api.CodeDenied, "no approver")(r.Approve(r.ctx, "production", p.ID))
 		r.must(nil, r.Freeze(r.ctx, "production", 3*time.Minute))
 		r.must(bob.Approve(r.ctx, "production", p.ID))
@@ -197,7 +203,7 @@ func TestAProposalActsAfterItsApprovalAndABackup(t *testing.T) {
 		records, err := r.VolumeRecords(r.ctx, "production")
 		r.must(nil, err)
 		r.write(records[0], "a", "old")
-		old, err := r.BackUpApp(r.ctx, "production", "")
+		old, err := r.BackUpApp(r.ctx, "production", api.BackupSet{})
 		r.must(nil, err)
 		backups := func() []api.AppBackup { all, _ := r.AppBackups(r.ctx, "production"); return all }
 		r.await("backup", 10*time.Minute, func() bool { return backups()[0].Status.Kept() })

@@ -9,28 +9,28 @@ import (
 func workflowRoutes() (all []route) {
 	for _, rack := range []string{"/racks/{rack}", "/racks/{org}/{rack}"} {
 		all = append(all, route{
-			method: "GET", path: rack + "/workflows", summary: "List the pipelines", right: rightRead,
-			calls: []string{"ListPipelines"}, answer: shapes.Workflows{}, serve: func(c *call) error {
+			method: "GET", path: rack + "/workflows", summary: "List pipelines and git connections", right: rightRead,
+			calls: []string{"ListPipelines", "ListGit"}, answer: shapes.Workflows{}, serve: func(c *call) error {
 				list, err := c.rack.Workflows(c)
 				return c.json(shapes.Workflows{Workflows: shapes.ConvertAll(list, workflowOf)}, err)
 			},
 		}, route{
 			method: "POST", path: rack + "/workflows/{id}/run", right: rightDeploy,
-			summary: "Propose the promotion of a pipeline, which acts when its gates are open",
-			calls:   []string{"ListPipelines", "PromoteFrom"},
+			summary: "Start the promotion of a pipeline, or the deployment of a branch",
+			calls:   []string{"ListPipelines", "ListGit", "PromoteFrom", "DeployGit"},
 			params: []param{
 				{name: "app", in: inForm, most: nameMax, doc: "ignored: a pipeline has one app"},
 				{name: "title", in: inForm, doc: "ignored"},
-				{name: "branch", in: inForm, unsupported: true, doc: "a pipeline promotes what the app before it runs"},
-				{name: "commit", in: inForm, unsupported: true, doc: "a pipeline promotes what the app before it runs"},
+				{name: "branch", in: inForm, most: nameMax, doc: "branch to deploy; only for a git connection"},
+				{name: "commit", in: inForm, unsupported: true, doc: "name a branch"},
 			},
 			answer: shapes.WorkflowRun{}, serve: func(c *call) error {
 				w, err := c.rack.FindWorkflow(c, c.text("id"))
 				if err != nil {
 					return err
 				}
-				p, err := c.rack.PromoteFrom(c, w.App, "", false)
-				return c.json(shapes.WorkflowRun{Job: string(p.ID)}, err)
+				id, err := c.rack.RunWorkflow(c, w, c.text("branch"))
+				return c.json(shapes.WorkflowRun{Job: id}, err)
 			},
 		})
 	}

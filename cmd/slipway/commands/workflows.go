@@ -11,13 +11,14 @@ import (
 func (s CLI) workflowsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "workflows", Short: "List and run pipelines", Run: s.listWorkflows,
-		Long:    "List the pipelines that promote from one app to another. To add one, use `slipway pipeline set`.",
+		Long:    "List the pipelines that promote from one app to another, and the git connections.",
 		Example: "  slipway workflows\n  slipway workflows run production",
 	})
-	p := PromoteFlags{}
+	p, branch := PromoteFlags{}, ""
 	run := s.NewCommand(shell.Command{
 		Use: "run ID", Short: "Run a pipeline", Args: shell.Between(1, 1), Example: "  slipway workflows run production",
-		Long: "Promote through a pipeline, as `slipway promote --from` does.",
+		Long: "Promote through a pipeline, as `slipway promote --from` does. For a git connection, start the\n" +
+			"deployment of a branch; `slipway git` shows how far it is.",
 		Run: func(ctx context.Context, args []string) error {
 			rack, err := s.Connect(ctx)
 			if err != nil {
@@ -27,10 +28,20 @@ func (s CLI) workflowsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.promoteFrom(ctx, rack, w.App, "", p)
+			if !w.Git && branch == "" {
+				return s.promoteFrom(ctx, rack, w.App, "", p)
+			}
+			id, err := rack.RunWorkflow(ctx, w, branch)
+			if err != nil {
+				return err
+			}
+			return s.Print(map[string]string{"build": id}, func() error {
+				return s.Println("Started; follow it with: slipway git -a " + string(w.App))
+			})
 		},
 	})
 	run.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
+	run.Flags().StringVar(&branch, "branch", "", "the branch of a git connection (default: its own)")
 	c.AddCommand(run)
 	return c
 }

@@ -6,14 +6,14 @@ type Workflows struct {
 	Workflows []Workflow `json:"workflows"`
 }
 
-// Workflow is a pipeline.
+// Workflow is a pipeline or a git connection.
 type Workflow struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 	Kind string `json:"kind"`
 }
 
-// WorkflowRun has the ID of a proposal. The key is spelled as the Convox CLI reads it.
+// WorkflowRun has the ID of a proposal or a build. The key is spelled as the Convox CLI reads it.
 type WorkflowRun struct {
 	Job string `json:"jod_id"`
 }
