@@ -71,13 +71,9 @@ func askReject(l *call) (*form, error) {
 }
 
 func askPromoteFrom(l *call) (*form, error) {
-	w, err := l.rack.FindWorkflow(l, string(l.app()))
-	if err != nil {
-		return nil, err
-	}
-	return &form{Title: "Promote " + w.Name, Label: "Promote", Back: l.at("proposals"), Tab: "proposals",
-		Says:    "Deploys the same images with the variables of this app, when its gates are open.",
-		Command: "slipway workflows run " + w.ID,
+	return &form{Title: "Promote to " + string(l.app()), Label: "Promote", Back: l.at("proposals"), Tab: "proposals",
+		Says:    "Deploys the images of the app that its pipeline names, with the variables of this app, when its gates are open.",
+		Command: "slipway workflows run " + string(l.app()),
 		do: func() (outcome, error) {
 			p, err := l.rack.PromoteFrom(l, l.app(), "", false)
 			return outcome{To: l.at("proposals/" + string(p.ID))}, err

@@ -32,6 +32,7 @@ var samples = map[string]string{
 	"apps/{app}/scale": "service=web count=5&cpu=500&memory=512", "apps/{app}/reset": "service=web",
 	"apps/{app}/restart": "service=web", "apps/{app}/stop": "process=pqckiqeowoa",
 	"apps/{app}/variables/set": " text=A%3D1", "apps/{app}/variables/change": "name=STRIPE_KEY value=x",
+	"apps/{app}/approve": "proposal=P1", "apps/{app}/reject": "proposal=P1",
 	"apps/{app}/variables/remove": "name=STRIPE_KEY",
 	"apps/{app}/domains/add":      " hosts=www.example.com", "apps/{app}/domains/remove": "host=shop.example.com",
 	"apps/{app}/data/download": "backup=K2", "apps/{app}/data/backup": "resource=database",
@@ -58,6 +59,7 @@ func sample(path string) (string, url.Values) {
 	query, typed, _ := strings.Cut(samples[path], " ")
 	input, _ := url.ParseQuery(typed) // a mistake shows as a form that is refused
 	address := strings.NewReplacer("{$}", "", "{app}", "shop", "{node}", "n1", "{process}", "pqckiqeowoa",
+		"proposals/{id}", "proposals/P1",
 		"deployments/{id}", "deployments/D12", "builds/{id}", "builds/B15", "releases/{id}", "releases/R13").Replace(path)
 	return strings.TrimSuffix(address+"?"+query, "?"), input
 }

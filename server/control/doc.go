@@ -11,6 +11,7 @@
 // Streams have no state of their own: they follow the views of the store, and end with their call. The output of
 // processes comes from the agents through Agents and is never stored here.
 //
-// The leader runs three loops here. RunFinisher turns a successful build into a release. EndSessions ends the sessions
+// The leader runs these loops here. RunProposals takes proposals through their gates.
+// RunFinisher turns a successful build into a release. EndSessions ends the sessions
 // of developers and the moves of databases whose clients are gone. WatchTroubles remembers since when a trouble lasts.
 package control
