@@ -16,11 +16,11 @@ type Pipeline struct {
 	Approval  bool     `json:"approval,omitzero" since:"12"`
 	Approvers []string `json:"approvers,omitempty" since:"12"`
 
-	// The rack sets the rest. FromCreated tells From from a later app with its name. Seen is the last build of From
-	// that Automatic has dealt with.
+	// The rack sets the rest. FromCreated tells From from a later app with its name. Automatic has dealt with the
+	// builds of From that were created until Seen.
 	Freeze      *Freeze   `json:"freeze,omitempty" since:"12"`
 	FromCreated time.Time `json:"from_created,omitzero" since:"12"`
-	Seen        BuildID   `json:"seen,omitempty" since:"12"`
+	Seen        time.Time `json:"seen,omitzero" since:"12"`
 }
 
 // GateTest is a command for a shell, which runs as a one-off of a service.

@@ -338,6 +338,10 @@ func convoxDay() []ask {
 	return []ask{
 		{row: "GET /auth", want: "^ok\n$"},
 		{row: "GET /racks", want: `^\[{"name":"test","status":"running"}\]\n$`},
+		{row: "GET /racks/{rack}/workflows", path: "/racks/test/workflows", want: `^{"oid":"","workflows":\[\]}\n$`},
+		{row: "GET /racks/{org}/{rack}/workflows", path: "/racks/acme/test/workflows", want: `"workflows":\[\]`},
+		{row: "POST /racks/{rack}/workflows/{id}/run", path: "/racks/test/workflows/x/run", status: 404, want: "workflow"},
+		{row: "POST /racks/{org}/{rack}/workflows/{id}/run", path: "/racks/acme/test/workflows/x/run", status: 404, want: "workflow"},
 		{row: "GET /system", want: `"count":2,"domain":"rack.test","name":"test",.*"parameters":{},"provider":"slipway","rack-domain":"server.test:2","region":"","status":"running","type":"","version":"3.24.9"}`},
 		{row: "GET /system/capacity", want: `^{"cluster-cpu":8000,"cluster-memory":16384,"process-count":1,"process-cpu":250,"process-memory":512}\n$`},
 		{row: "GET /apps", want: `^\[{"generation":"3","locked":false,"name":"other","release":"R[A-Z]{10}","router":"","status":"running","parameters":{}}\]\n$`},

@@ -164,6 +164,9 @@ func TestDeploymentsWaitForASecondPersonAndAFreeze(t *testing.T) {
 		r.fails(api.CodeConflict, "a second person must approve it")(ann.Promote(r.ctx, "production", ""))
 		r.fails(api.CodeConflict, "has frozen the app")(ann.Rollback(r.ctx, "production", string(first.Release)))
 		r.deploymentsAre(3)
+		if env, _, _ := r.Env(r.ctx, "production", ""); env["VERSION"] != "three" {
+			t.Errorf("a rollback that waits has changed the newest variables: %v", env)
+		}
 		back, err := ann.Rollback(r.ctx, "production", string(second.Release))
 		r.must(nil, err)
 		succeeded(r, r.end("production", back.ID))
@@ -235,5 +238,35 @@ func TestAProposerLearnsNoValueFromAManifest(t *testing.T) {
 		if strings.Contains(string(text), "hunter2") || p.WhatIf != nil || len(p.Diff.Services) > 0 || whole.WhatIf == nil {
 			t.Errorf("the proposer gets %s, an admin %+v", text, whole)
 		}
+	})
+}
+
+func TestAnAutomaticPipelineWaitsForAHealthyBuild(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		ann := r.person("ann", api.RoleDeployer)
+		r.must(r.CreateApp(r.ctx, "staging"))
+		r.must(r.CreateApp(r.ctx, "production"))
+		r.stage(r.Client, "first", manifest(1, ""))
+		first, _ := r.App(r.ctx, "staging")
+		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{From: "staging", Automatic: true, Wait: 3 * time.Minute}))
+		r.must(r.SetEnv(r.ctx, "staging", client.EnvChange{Set: map[string]string{"MODE": "fades"}}))
+		r.stage(r.Client, "second", manifest(1, ""))
+		time.Sleep(5 * time.Minute) // virtual time
+		r.deploymentsAre(0)
+		r.must(r.SetEnv(r.ctx, "production", client.EnvChange{Set: map[string]string{"VERSION": "new"}})) // it is proposed again
+		succeeded(r, r.set("staging", map[string]string{"MODE": ""}))
+		succeeded(r, r.end("production", r.proposal(api.ProposalDone).Deployment))
+		back, err := r.Rollback(r.ctx, "staging", string(first.Release))
+		r.must(nil, err)
+		succeeded(r, r.end("staging", back.ID))
+		time.Sleep(4 * time.Minute) // virtual time
+		r.deploymentsAre(1)
+
+		// Who has changed variables that go out with a promotion cannot approve it.
+		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{From: "staging", Approval: true}))
+		r.must(ann.SetEnv(r.ctx, "production", client.EnvChange{Set: map[string]string{"VERSION": "of ann"}}))
+		p, err := r.PromoteFrom(r.ctx, "production", "", false)
+		r.must(nil, err)
+		r.fails(api.CodeDenied, "has a part in")(ann.Approve(r.ctx, "production", p.ID))
 	})
 }

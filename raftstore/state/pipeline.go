@@ -57,7 +57,7 @@ func (cmd SetPipeline) changeGates(c *change) *api.Error {
 		return err
 	}
 	p := cmd.Pipeline
-	if p.Freeze, p.FromCreated, p.Seen = nil, (time.Time{}), ""; a.Pipeline != nil {
+	if p.Freeze, p.FromCreated, p.Seen = nil, (time.Time{}), (time.Time{}); a.Pipeline != nil {
 		p.Freeze = a.Pipeline.Freeze
 	}
 	if p.From != "" {
@@ -71,7 +71,10 @@ func (cmd SetPipeline) changeGates(c *change) *api.Error {
 					"app %s cannot take its builds from %s, which would be a circle; see: slipway workflows", a.Name, p.From)
 			}
 		}
-		p.FromCreated, p.Seen = from.Created, c.ActiveBuild(&from)
+		p.FromCreated = from.Created
+		if b, ok := c.Build(c.ActiveBuild(&from)); ok {
+			p.Seen = b.Created
+		}
 	}
 	if err := c.savePipeline(a, p); err != nil {
 		return err

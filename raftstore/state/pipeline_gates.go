@@ -67,8 +67,8 @@ func (v *View) hasRun(a *api.App, build api.BuildID) bool {
 	return has(a.Release) || has(v.TargetRelease(a))
 }
 
-// VerifiedSince returns since when an app has run its active build with a verified receipt and without a crash; false
-// if no such receipt is on record.
+// VerifiedSince returns since when an app has run its active build with a verified receipt; false if no such
+// receipt is on record.
 func (v *View) VerifiedSince(a *api.App) (since time.Time, ok bool) {
 	build := v.ActiveBuild(a)
 	has := func(id api.ReleaseID) bool {
@@ -84,13 +84,27 @@ func (v *View) VerifiedSince(a *api.App) (since time.Time, ok bool) {
 		}
 		since, ok = d.Ended, true
 	}
+	return since, ok
+}
+
+// wellSince returns the later of a time and the last moment at which a copy of the active release of an app has
+// crashed, could not start or was unhealthy.
+func (v *View) wellSince(a *api.App, since, now time.Time) time.Time {
 	for p := range v.ProcessesOfApp(a.Name) {
-		crashed := p.Kind == api.KindService && p.Desired == api.DesiredRun && p.Observed.State == api.StateExited
-		if crashed && p.Observed.Finished.After(since) && v.SameProcesses(p.Release, a.Release, p.Service) {
-			since = p.Observed.Finished
+		o := &p.Observed
+		crashed := p.Desired == api.DesiredRun && (o.State == api.StateExited || o.State == api.StateFailed)
+		if p.Kind != api.KindService || !crashed && o.Health != api.HealthUnhealthy ||
+			!v.SameProcesses(p.Release, a.Release, p.Service) {
+			continue
+		}
+		if p.Live() {
+			return now
+		}
+		if o.Finished.After(since) {
+			since = o.Finished
 		}
 	}
-	return since, ok
+	return since
 }
 
 // Gates returns the gates of a proposal that waits, as they are at a time.
@@ -134,7 +148,7 @@ func (v *View) stagingGates(p *Proposal, from *api.App, line *api.Pipeline, now 
 	if !verified {
 		return []api.Gate{{Name: api.GateReceipt, Text: fmt.Sprintf("%s has no verified receipt", from.Name)}}
 	}
-	if until := since.Add(line.Wait); line.Wait > 0 {
+	if until := v.wellSince(from, since, now).Add(line.Wait); line.Wait > 0 {
 		gates = append(gates, api.Gate{Name: api.GateWait, Open: !now.Before(until), Text: fmt.Sprintf(
 			"the build must run in %s without a crash until %s UTC", from.Name, until.UTC().Format(time.DateTime))})
 	}

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state/table"
@@ -23,10 +24,6 @@ type Proposal struct {
 	Basis ProposalBasis
 	// Sealed has the values of the variables that it sets, encrypted with the servers' keyring.
 	Sealed []byte `json:",omitempty"`
-	// Back is set if its release is the copy of an old one, which needs neither hooks nor a canary. Repeats is as in
-	// CreateDeployment.
-	Back    bool          `json:",omitempty"`
-	Repeats api.ReleaseID `json:",omitempty"`
 	// Passed counts the tests of the pipeline that have passed. Test is the process of the next one, if it has begun.
 	Passed int           `json:",omitempty"`
 	Test   api.ProcessID `json:",omitempty"`
@@ -190,12 +187,11 @@ func (cmd CreateProposal) changeGates(c *change) *api.Error {
 		return err
 	}
 	if cmd.Automatic {
-		if a.Pipeline == nil || !a.Pipeline.Automatic || a.Pipeline.Seen == p.Build {
+		b, ok := c.Build(p.Build)
+		if !ok || a.Pipeline == nil || !a.Pipeline.Automatic || !b.Created.After(a.Pipeline.Seen) {
 			return api.Errorf(api.CodeConflict, "app %s does not wait for build %s", a.Name, p.Build)
 		}
-		line := *a.Pipeline
-		line.Seen, a.Pipeline = p.Build, &line
-		c.saveApp(a)
+		c.saveSeen(a, b.Created)
 	}
 	return c.createProposal(&a, p)
 }
@@ -285,7 +281,36 @@ func (cmd EndProposal) changeGates(c *change) *api.Error {
 	if err == nil {
 		c.endProposal(p, cmd.Status, cutMessage(cmd.Cause))
 	}
+	if err == nil && cmd.Status == api.ProposalStale && !byUser(p.Author) {
+		c.renewAutomatic(&p)
+	}
 	return err
+}
+
+func (c *change) saveSeen(a api.App, seen time.Time) {
+	line := *a.Pipeline
+	line.Seen, a.Pipeline = seen, &line
+	c.saveApp(a)
+}
+
+// renewAutomatic lets a pipeline propose a build again whose proposal has become stale. If the app has gone to another
+// build meanwhile, or nobody has approved it in time, the channels are told instead.
+func (c *change) renewAutomatic(p *Proposal) {
+	a, _ := c.app(p.App) // an app without a pipeline if it is gone
+	from, ok := c.Staging(&a)
+	b, built := c.Build(p.Build)
+	if !ok || !built || c.ActiveBuild(from) != p.Build {
+		return
+	}
+	var runs api.BuildID
+	if r, ok := c.Release(c.TargetRelease(&a)); ok {
+		runs = r.Build
+	}
+	if p.Diff != nil && p.Diff.Builds[0] == runs && c.at.Sub(p.Created) <= ProposalLife {
+		c.saveSeen(a, b.Created.Add(-1))
+		return
+	}
+	c.noteProposal(p)
 }
 
 func (cmd BeginGateTest) changeGates(c *change) *api.Error {

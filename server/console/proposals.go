@@ -62,7 +62,10 @@ func askReject(l *call) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.Says = "The proposal ends, and nothing changes."
+	f.Says = "The proposal ends, and does not act."
+	if p.Change.Kind == api.ProposeRelease && p.Diff != nil && len(p.Diff.Env) > 0 {
+		f.Warnings = []string{"The newest release keeps its variables, so the next change has them too."}
+	}
 	f.do = func() (outcome, error) {
 		_, err := l.rack.Reject(l, l.app(), p.ID)
 		return said("Rejected.", err)

@@ -70,10 +70,10 @@ func (s *Server) deployAgain(
 	if err := s.checkHosts(ctx, v, release.App, release.Services); err != nil {
 		return nil, err
 	}
-	if a, ok := v.App(release.App); ok {
-		if _, err := v.Held(a, release, s.cfg.Now()); err != nil {
-			return nil, err
-		}
+	// A rollback that waits has no release yet: its variables would go out with the next deployment of anybody.
+	back := api.ProposedChange{Kind: api.ProposeRollback, Release: old.ID}
+	if err := s.hold(ctx, req, "rollback", release, back); err != nil {
+		return nil, err
 	}
 	var repeats api.ReleaseID
 	if v.TeamOf(old.App) != nil {

@@ -123,12 +123,12 @@ func (s *Server) FreezeApp(ctx context.Context, r *pb.FreezeAppRequest) (*pb.Emp
 	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
 }
 
-// hold makes a proposal of a deployment that must wait for the gates of its app, and returns the error that says so.
-// So no client takes it for a deployment, however old it is. Apply checks the gates again.
-func (s *Server) hold(ctx context.Context, req request, step string, cmd state.CreateDeployment, r *api.Release) error {
+// hold makes a proposal of the deployment of r if it must wait for the gates of its app, and returns the error that
+// says so. So no client takes it for a deployment, however old it is. Apply checks the gates again.
+func (s *Server) hold(ctx context.Context, req request, step string, r *api.Release, change api.ProposedChange) error {
 	v := s.cfg.Store.View()
 	a, ok := v.App(r.App)
-	if _, begun := v.Deployment(cmd.Deployment.ID); !ok || begun {
+	if !ok {
 		return nil
 	}
 	held, refused := v.Held(a, r, s.cfg.Now())
@@ -138,10 +138,9 @@ func (s *Server) hold(ctx context.Context, req request, step string, cmd state.C
 	if !held {
 		return nil
 	}
-	p := newProposal(a, req, s.otherNames(ctx, v),
-		api.ProposedChange{Kind: api.ProposeRelease, Release: r.ID, Rehearse: cmd.Deployment.Rehearsal != nil})
-	p.Back, p.Repeats, p.Basis = cmd.AtOnce, cmd.Repeats, v.Basis(a, &p.Change)
-	if err := s.describeRelease(v, a, p, r); err != nil {
+	p := newProposal(a, req, s.otherNames(ctx, v), change)
+	p.Basis = v.Basis(a, &change)
+	if err := s.describe(ctx, v, a, p); err != nil {
 		return err
 	}
 	stored, err := s.store(ctx, req, "hold/"+step, p)

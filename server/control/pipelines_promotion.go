@@ -27,6 +27,16 @@ func promotable(v *state.View, name api.AppName) (*api.Build, error) {
 		"app %s runs no build with a verified receipt, or one for development; deploy it first: slipway deploy -a %[1]s", name)
 }
 
+// runsPromoted reports whether an app runs the images of a build of another one, or is moving to them.
+func runsPromoted(v *state.View, a *api.App, origin *api.Build) bool {
+	r, ok := targetRelease(v, a)
+	if !ok {
+		return false
+	}
+	b, ok := v.Build(r.Build)
+	return ok && b.Promoted == origin.ID
+}
+
 // promotedRelease returns a build with the images of another app, and its release with the app's newest variables.
 func (s *Server) promotedRelease(
 	v *state.View, a *api.App, p *state.Proposal, req request,

@@ -38,12 +38,12 @@ func (s *Server) plan(
 	if p.Change.Kind != api.ProposeRelease {
 		cmd.Release = r
 	}
-	back := p.Back || p.Change.Kind == api.ProposeRollback
+	back := p.Change.Kind == api.ProposeRollback
 	cmd.Deployment = &state.CreateDeployment{AtOnce: back, Deployment: api.Deployment{
 		ID: req.ids.Deployment(), App: a.Name, Release: r.ID, Author: p.Author, Hooked: back && hasHooks(r),
 		Rehearsal: rehearsalIf(p.Change.Rehearse),
 	}}
-	if cmd.Deployment.Repeats = p.Repeats; p.Change.Kind == api.ProposeRollback {
+	if back {
 		cmd.Deployment.Repeats = p.Change.Release
 	}
 	return cmd, r, s.checkProposed(ctx, v, a, &cmd, r)
@@ -206,6 +206,10 @@ func (s *Server) outline(ctx context.Context, v *state.View, a *api.App, p *stat
 		if err != nil {
 			return nil, err
 		}
+		if runsPromoted(v, a, b) {
+			return nil, api.Errorf(api.CodeConflict,
+				"app %s has build %s of %s already; to deploy changed variables, run: slipway promote -a %[1]s", a.Name, b.ID, b.App)
+		}
 		p.Warnings = s.readWarnings(ctx, b)
 		runs, _ = v.App(p.Change.From)
 		r.Build, r.Manifest, r.Services = b.ID, b.Manifest, b.Services
@@ -248,7 +252,7 @@ func (s *Server) describeOutline(v *state.View, a *api.App, p *state.Proposal, r
 	p.Build, p.Private = r.Build, strings.Contains(r.Manifest, "$")
 	p.Diff = &api.ReleaseDiff{From: running.ID, To: p.Change.Release, Builds: [2]api.BuildID{running.Build, r.Build},
 		Env: diffValues(before, after, false), Services: []api.ServiceDiff{}, Manifest: unified(running.Manifest, r.Manifest)}
-	back := p.Back || p.Change.Kind == api.ProposeRollback
+	back := p.Change.Kind == api.ProposeRollback
 	p.Irreversible = !back && r.Build != running.Build && slices.ContainsFunc(r.Services,
 		func(spec api.ServiceSpec) bool { return len(spec.Hooks) > 0 || spec.Once || spec.InitContainer != nil })
 	if b, ok := v.Build(r.Build); ok {
@@ -258,7 +262,7 @@ func (s *Server) describeOutline(v *state.View, a *api.App, p *state.Proposal, r
 	}
 	for pending := range v.Releases(a.Name) { // their variables go out with it
 		if !back && pending.Number > running.Number && (r.Number == 0 || pending.Number <= r.Number) &&
-			(pending.Build == running.Build || pending.Build == r.Build) && running.ID != "" {
+			running.ID != "" && !slices.Contains(p.Authors, pending.Author) && pending.EnvDigest != previous(v, pending) {
 			p.Authors = append(p.Authors, pending.Author)
 		}
 	}
@@ -266,6 +270,9 @@ func (s *Server) describeOutline(v *state.View, a *api.App, p *state.Proposal, r
 	p.Authors, p.Summary = slices.Compact(p.Authors), deploySummary(p, r, set)
 	return nil
 }
+
+// previous returns the digest of the variables that were the newest when a release was made.
+func previous(v *state.View, r *api.Release) string { return before(v, r).EnvDigest }
 
 func deploySummary(p *state.Proposal, r *api.Release, set map[string]string) string {
 	text := "deploy release " + string(r.ID)
@@ -275,8 +282,6 @@ func deploySummary(p *state.Proposal, r *api.Release, set map[string]string) str
 			strings.Join(slices.Concat(slices.Sorted(maps.Keys(set)), p.Change.Unset), ", "))
 	case p.Change.Kind == api.ProposeRollback:
 		return fmt.Sprintf("roll back to %s (v%d)", r.ID, r.Number)
-	case p.Back:
-		return r.Description
 	case p.Change.Kind == api.ProposePromotion:
 		text = fmt.Sprintf("promote build %s from %s", p.Build, p.Change.From)
 	}

@@ -79,10 +79,14 @@ func (s *Server) dueWork(v *state.View) (due map[api.AppName]gateWork, waits boo
 	}
 	for a := range v.AutomaticApps() {
 		from, ok := v.Staging(a)
-		if !ok || v.ActiveBuild(from) == a.Pipeline.Seen || v.TargetRelease(a) != a.Release {
+		if !ok || v.TargetRelease(a) != a.Release {
 			continue
 		}
-		if b, err := promotable(v, from.Name); err == nil {
+		b, ok := v.Build(v.ActiveBuild(from))
+		if !ok || !b.Created.After(a.Pipeline.Seen) || runsPromoted(v, a, b) {
+			continue
+		}
+		if _, err := promotable(v, from.Name); err == nil {
 			add(a.Name, func(ctx context.Context) error { return s.proposeAutomatically(ctx, v, a, b) })
 		}
 	}

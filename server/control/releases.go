@@ -89,6 +89,10 @@ func (s *Server) promote(
 			return nil, false, err
 		}
 	}
+	change := api.ProposedChange{Kind: api.ProposeRelease, Release: release.ID, Rehearse: asked.Rehearsal != nil}
+	if err := s.hold(ctx, req, step, release, change); err != nil {
+		return nil, false, err
+	}
 	judged := a.Release
 	asked.App, asked.Release = a.Name, release.ID
 	d, err = s.deploy(ctx, req, step, state.CreateDeployment{Deployment: asked, Active: &judged}, release)
@@ -140,9 +144,6 @@ func (s *Server) deploy(
 		err = s.checkLogins(v, release, secrets)
 	}
 	if err != nil {
-		return nil, err
-	}
-	if err := s.hold(ctx, req, step, cmd, release); err != nil {
 		return nil, err
 	}
 	if _, err := s.propose(ctx, req, step, cmd); err != nil {

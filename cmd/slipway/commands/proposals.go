@@ -59,6 +59,10 @@ func (s CLI) proposalsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if p.Change.Kind == api.ProposeRelease && p.Diff != nil && len(p.Diff.Env) > 0 {
+				s.Say("note: the newest release keeps its variables, so the next change has them too; to drop them, run: "+
+					"slipway releases create-from --use-active-release-build --use-active-release-env -a %s", app)
+			}
 			return s.Print(p, shell.Nothing)
 		}))
 	return c

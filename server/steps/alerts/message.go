@@ -122,8 +122,8 @@ func proposalMessage(p *api.Proposal) api.Message {
 	m := api.Message{Type: api.MessageProposal, App: p.App, Proposal: p.ID,
 		Summary: "a proposal waits for an approval: " + p.Summary, Evidence: []string{"proposed by " + p.Author, p.Reason},
 		Next: []string{withApp("slipway proposals info "+string(p.ID), p.App)}}
-	if p.Status == api.ProposalFailed {
-		m.Summary = "a proposal has failed: " + p.Summary
+	if p.Status != api.ProposalWaiting {
+		m.Summary = fmt.Sprintf("a proposal has ended as %s: %s", p.Status, p.Summary)
 		return m
 	}
 	m.Next = append(m.Next, withApp("slipway proposals approve "+string(p.ID), p.App))

@@ -156,6 +156,7 @@ func (p *pass) deployments() {
 func (p *pass) proposals() {
 	for _, key := range p.channel.Proposals {
 		if one, ok := p.v.Proposal(key); ok && (one.Status == api.ProposalFailed ||
+			one.Status == api.ProposalStale && one.Author == "rack" ||
 			one.Status == api.ProposalWaiting && one.Approver == "") {
 			p.send(proposalMessage(&one.Proposal))
 		}
