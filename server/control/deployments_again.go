@@ -79,6 +79,9 @@ func (s *Server) deployAgain(
 	if v.TeamOf(old.App) != nil {
 		repeats = old.ID
 	}
+	if err := v.CheckRollback(release, repeats); err != nil { // or the release would stay, as the newest one
+		return nil, err
+	}
 	if _, err := s.propose(ctx, req, "release", state.CreateRelease{Release: *release}); err != nil {
 		return nil, err
 	}
@@ -114,30 +117,5 @@ func (s *Server) releaseAgain(
 	if err := s.sealRelease(&release, secrets); err != nil {
 		return nil, err
 	}
-	if err := s.checkDeployable(&release); err != nil {
-		return nil, err
-	}
-	v := s.cfg.Store.View()
-	if err := s.checkHosts(ctx, v, release.App, release.Services); err != nil {
-		return nil, err
-	}
-	var repeats api.ReleaseID
-	if v.TeamOf(old.App) != nil {
-		repeats = old.ID
-	}
-	if err := v.CheckRollback(&release, repeats); err != nil { // or the release would stay, as the newest one
-		return nil, err
-	}
-	if _, err := s.propose(ctx, req, "release", state.CreateRelease{Release: release}); err != nil {
-		return nil, err
-	}
-	return s.deploy(ctx, req, "deployment", state.CreateDeployment{
-		AtOnce: v.Format() >= state.FormatCertificates, Repeats: repeats,
-		Deployment: api.Deployment{
-			ID: req.ids.Deployment(), App: release.App, Release: release.ID, Author: req.actor,
-			// The migrations of old code ran long ago.
-			Hooked: slices.ContainsFunc(release.Services, func(s api.ServiceSpec) bool { return len(s.Hooks) > 0 }),
-		},
-	}, &release)
 	return &release, s.checkDeployable(&release)
 }
