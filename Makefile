@@ -306,7 +306,7 @@ arm64: node
 	@GO="$(GO)" scripts/arm64.sh
 
 ## bench: figures beside a peer or a floor of the same run, also written to bench.json
-bench: build
+bench: build bin/tools/gitea/1.25.5
 	@scripts/install.sh containerd runc nft ip busybox tini-static haproxy wrk wg jq chromium rsync patroni etcd pg_ctlcluster
 	@GO="$(GO)" scripts/bench.sh $(CURDIR)/bench.json
 

@@ -66,7 +66,7 @@ type GitConnection struct {
 	Failing time.Time `json:"failing,omitzero"`
 	// NoHook says why the host sends no webhooks; "" if it does. The rack finds changes without them, but later.
 	NoHook string `json:"no_hook,omitempty"`
-	// Ended is when it was disconnected. It stays until its previews are gone and its statuses have an end.
+	// Ended is when it was disconnected. The rack then has a minute to give its statuses an end.
 	Ended time.Time `json:"ended,omitzero"`
 }
 

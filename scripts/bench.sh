@@ -23,6 +23,8 @@ part 1-volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
 part 1-floating SLIPWAY_BENCH_FLOATING ./e2e/cluster TestBenchFloating
 part 1-scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
 part 1-develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
+part 1-push SLIPWAY_BENCH_PUSH ./e2e/real TestBenchPush
+part 3-repositories SLIPWAY_BENCH_REPOSITORIES ./server/git
 part 1-standbys SLIPWAY_BENCH_FAILOVER ./e2e/failover
 part 2-scheduler SLIPWAY_BENCH_SCHEDULER ./scheduler
 part 3-state SLIPWAY_BENCH_STATE ./server

@@ -125,6 +125,7 @@ func (s *Server) term(ctx context.Context) error {
 	if !s.isDrill() {
 		group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
 		group.Go(func() error { return records.Run(ctx, s.records()) })
+		group.Go(func() error { return s.git.Run(ctx) })
 		group.Go(func() error { return s.alerts.Run(ctx) })
 		group.Go(func() error { return s.control.RenewLogins(ctx) }) // a drill would use up the refresh tokens
 		group.Go(func() error { return s.provider.Run(ctx) })

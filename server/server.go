@@ -35,6 +35,8 @@ import (
 	"slipway/server/dispatch"
 	"slipway/server/domains"
 	"slipway/server/forward"
+	"slipway/server/git"
+	"slipway/server/githosts"
 	"slipway/server/gossip"
 	"slipway/server/objects"
 	"slipway/server/pools"
@@ -83,6 +85,9 @@ type Config struct {
 	ReadUpload console.Reader
 	// DialChannel connects to the receivers of alerts; nil uses TCP.
 	DialChannel func(ctx context.Context, network, addr string) (net.Conn, error)
+	// DialGit connects to the APIs of git hosts; nil uses TCP. FetchCommit gets the files of a commit; nil runs git.
+	DialGit     githosts.Dial
+	FetchCommit func(githosts.Repository, context.Context, githosts.Fetch) (githosts.Fetched, error)
 	// NoArchives is for racks whose databases are simulated: the leader does not ask them for their WAL.
 	NoArchives bool
 	Log        *slog.Logger
@@ -136,6 +141,7 @@ type Server struct {
 	answers  canaryAnswers
 	control  *control.Server
 	alerts   *alerts.Runner
+	git      *git.Runner
 	backups  *backups.Runner
 	archives *wal.Runner
 	provider *pools.Runner
@@ -268,7 +274,10 @@ func (s *Server) openServices() (err error) {
 		AWSValues:        s.aws().Values,
 		TestChannel:      s.testChannel,
 		Resolver:         domains.NewResolver(s.cfg.Resolver),
+		DialGit:          s.cfg.DialGit,
+		HintGit:          func(host string, repository int64) { s.git.Hint(host, repository) },
 	})
+	s.git = s.newGit(secrets)
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"slipway/server/console"
 	"slipway/server/convox"
 	"slipway/server/forward"
+	"slipway/server/git"
 )
 
 // memoryListener is an in-memory listener. The REST API calls the gRPC server of this process through it, so that its
@@ -96,6 +97,7 @@ func (s *Server) routes() http.Handler {
 	})
 	mux.Handle(console.Path, console.New(console.Config{Conn: s.selfConn, Now: time.Now,
 		Log: s.cfg.Log.With("part", "console"), Read: s.cfg.ReadUpload, Uploads: filepath.Join(s.cfg.Dir, "console")}))
+	mux.Handle("POST "+git.HookPath, s.git.Hooks(s.passHint))
 	mux.Handle("/", convox.New(convox.Config{
 		Conn: s.selfConn, Sources: sourceFiles{s.sources, s}, Now: time.Now, Log: s.cfg.Log.With("part", "rest"),
 	}))

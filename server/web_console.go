@@ -6,6 +6,7 @@ import (
 
 	"slipway/raftstore/state"
 	"slipway/server/console"
+	"slipway/server/git"
 )
 
 // consoleURL returns where people find the console: at the routers if it is published, and otherwise at this server.
@@ -16,7 +17,8 @@ func (s *Server) consoleURL(v *state.View) string {
 	return "https://" + s.cfg.HTTPAddr + console.Path
 }
 
-// onlyConsole lets requests for the published name of the console reach nothing else. They come from anywhere.
+// onlyConsole lets requests for the published name of the console reach nothing else but the webhooks of git hosts.
+// They come from anywhere.
 func onlyConsole(rack func() state.Rack, all http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, _ := strings.Cut(r.Host, ":")
@@ -29,6 +31,8 @@ func onlyConsole(rack func() state.Rack, all http.Handler) http.Handler {
 		case !is(now.ConsoleHost()):
 			http.NotFound(w, r)
 		case strings.HasPrefix(r.URL.Path, console.Path): // the mux redirects a path with dots, and does not follow it
+			all.ServeHTTP(w, r)
+		case strings.HasPrefix(r.URL.Path, git.HookPath) && r.Method == http.MethodPost:
 			all.ServeHTTP(w, r)
 		case r.URL.Path == "/" || r.URL.Path+"/" == console.Path:
 			http.Redirect(w, r, console.Path, http.StatusFound)

@@ -3,6 +3,7 @@ package build
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 
 	"github.com/moby/buildkit/solver/pb"
 	"github.com/opencontainers/go-digest"
@@ -15,8 +16,14 @@ const namespaceAttr = "slipway:namespace"
 // namespace names the part of the cache that belongs to the app of a job. A later app with the same name has another.
 func (j *Job) namespace() string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", j.App, j.Build.AppCreated.UnixNano()))
+	if j.Build.Fork {
+		return fmt.Sprintf("%s%x", forkPrefix, sum[:16])
+	}
 	return fmt.Sprintf("%x", sum[:16])
 }
+
+// forkPrefix begins the namespace of a source that strangers wrote. All of its steps have results of their own.
+const forkPrefix = "fork-"
 
 // keepApart changes the steps of a build so that they use only the cache of one namespace. See confine for what that
 // means for a step. Steps refer to each other by their digests, so all that follow a changed one change too.
@@ -55,7 +62,7 @@ func keepApart(def *pb.Definition, namespace string) error {
 // of another app would get that result, with whatever was copied from them. So such a step also mounts an optional
 // secret with the name of the namespace. There is none, so nothing is mounted, but the name is part of the key.
 func confine(step *pb.ExecOp, namespace string) bool {
-	private := len(step.GetSecretenv()) > 0
+	private := len(step.GetSecretenv()) > 0 || step != nil && strings.HasPrefix(namespace, forkPrefix)
 	for _, m := range step.GetMounts() {
 		if m.CacheOpt != nil {
 			m.CacheOpt.ID = namespace + "/" + m.CacheOpt.ID

@@ -8,8 +8,8 @@ import (
 
 // topics are the headings in the help of slipway, with their commands.
 var topics = []struct{ title, commands string }{
-	{"Build and deploy:", "build builds deploy git import init mcp pipeline promote proposals propose releases start test " +
-		"validate workflows"},
+	{"Build and deploy:", "build builds deploy git import init mcp pipeline previews promote proposals propose releases " +
+		"start test validate workflows"},
 	{"Your app:", "apps balancers cp domains env exec logs metrics network open proxy ps resources restart run " +
 		"scale services timers top volumes"},
 	{"Find out why:", "alerts capacity events explain recommend risks status what-if why why-not"},

@@ -18,6 +18,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/cmd/slipwayd/upload"
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
 	"slipway/server"
@@ -43,6 +44,7 @@ type rack struct {
 	stopServer func()
 	machines   map[string]*machine
 	cloud      *awsfake.Cloud
+	forge      *forge // guarded by mu
 }
 
 // inBubble runs a test on a rack with one server and the given nodes, in virtual time.
@@ -72,7 +74,9 @@ func (r *rack) startServer() {
 		Dir: filepath.Join(r.dir, "server"), Bootstrap: true, Rack: "test", Domain: "rack.test", HTTPPort: 80, HTTPSPort: 443,
 		GRPCAddr: grpcAddr, HTTPAddr: httpAddr, RaftAddr: "raft.test:1", Version: "test", Log: r.log("server"), Listen: r.listen, Transport: transport,
 		DialChannel: func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
-		AWSClient:   r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
+		DialGit:     func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
+		FetchCommit: r.fetchCommit, ReadUpload: upload.Read,
+		AWSClient: r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
 	})
 	if err != nil {
 		r.t.Fatal(err)

@@ -32,7 +32,7 @@ func mishaps() []story {
 		{"outside", 1, (*watched).withCAAndProvider, []mishap{
 			{api.TroubleCertificate, (*watched).noDNSRecord}, {api.TroubleDrain, (*watched).lockedDrain},
 			{api.TroubleChannel, (*watched).lockedChannel}, {api.TroublePool, (*watched).brokenProvider},
-			{api.TroubleBucket, (*watched).spoilingBucket},
+			{api.TroubleBucket, (*watched).spoilingBucket}, {api.TroubleGit, (*watched).unreadableRepository},
 		}},
 		{"machines", 3, (*watched).withSmallDisk, []mishap{
 			{api.TroubleAWS, (*watched).refusedByAWS}, {api.TroubleUpgrade, (*watched).oldAgent},

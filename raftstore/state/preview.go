@@ -15,7 +15,8 @@ type Pull struct {
 	api.PullRequest
 	// Approved is the commit of a fork that may run.
 	Approved string `json:",omitempty"`
-	// Closed is when the rack saw that it needs no preview any more.
+	// Opened is when the rack saw that it needs a preview, and Closed when it saw that it needs none any more.
+	Opened time.Time
 	Closed time.Time `json:",omitzero"`
 	// Comment is the host's ID of the rack's comment, and Told a digest of its text.
 	Comment int64  `json:",omitempty"`
@@ -151,9 +152,11 @@ func (cmd PutPull) changeGit(c *change) *api.Error {
 	if _, ok := c.GitConnection(cmd.App); !ok {
 		return api.NotFound("connection", string(cmd.App), nil)
 	}
-	p := Pull{App: cmd.App}
+	p := Pull{App: cmd.App, Opened: c.at}
 	if old, ok := c.Pull(cmd.App, cmd.Pull.Number); ok {
-		p = *old
+		if p = *old; !p.Closed.IsZero() {
+			p.Opened = c.at
+		}
 	}
 	if p.PullRequest, p.Closed = cmd.Pull, (time.Time{}); cmd.Closed {
 		p.Closed = c.at

@@ -35,6 +35,9 @@ type (
 	}
 )
 
+// RestoreInterrupted is the Failure of a restore that may succeed if it is begun again.
+const RestoreInterrupted = "the leader of the rack changed meanwhile"
+
 // Type names of the commands in the log.
 func (BeginRestore) Type() string { return "begin_restore" }
 func (FillVolume) Type() string   { return "fill_volume" }

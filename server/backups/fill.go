@@ -49,7 +49,7 @@ func (r *Runner) runRestores(ctx context.Context) {
 func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
 	end := state.EndRestore{App: record.App, Volume: record.ID, Generation: record.Restore.Into.Number}
 	if record.Restore.Process != "" {
-		end.Failure = "the leader of the rack changed meanwhile"
+		end.Failure = state.RestoreInterrupted
 		if b := backupOf(r.cfg.Store.View(), record); b != nil && b.Status != api.BackupRunning {
 			r.stopStale(ctx, b) // the source that a cache copies from
 		}

@@ -51,7 +51,10 @@ var samples = map[string]string{
 	"drains/add": " url=https://logs.example.com", "drains/test": "name=loki", "drains/remove": "name=loki",
 	"alerts/add": " app=shop&url=https://hooks.example.com", "alerts/test": "app=shop&name=slack",
 	"alerts/remove": "app=shop&name=slack", "alerts/silence": " app=shop&for=1h", "alerts/end-silence": "app=shop&trouble=backup",
-	"tokens/create": " name=bob&role=viewer", "tokens/remove": "id=t2",
+	"apps/{app}/git/connect": " repository=acme/shop", "apps/{app}/git/now": " branch=main",
+	"apps/{app}/git/previews": " max=3", "apps/{app}/git/approve": "pull=7",
+	"apps/{app}/git/host": " url=https://git.example.com&kind=gitea&credential=x&id=0",
+	"tokens/create":       " name=bob&role=viewer", "tokens/remove": "id=t2",
 }
 
 // sample returns an address for a path of the tables, and the input of its form.

@@ -41,6 +41,7 @@ func views() map[string]view {
 		"apps/{app}/domains":                   showDomains,
 		"apps/{app}/data":                      showData,
 		"apps/{app}/timers":                    showTimers,
+		"apps/{app}/git":                       showGit,
 		"apps/{app}/logs":                      showLogs,
 		"apps/{app}/why":                       showWhy,
 		"apps/{app}/events":                    showEvents,
@@ -107,6 +108,13 @@ func actions() map[string]action {
 		"apps/{app}/data/backup-all":     deployer(askBackUpApp),
 		"apps/{app}/data/restore-all":    deployer(askRestoreApp),
 		"apps/{app}/data/revert":         deployer(askRevert),
+
+		"apps/{app}/git/connect":    deployer(askConnectGit),
+		"apps/{app}/git/disconnect": deployer(askDisconnectGit),
+		"apps/{app}/git/now":        deployer(askDeployGit),
+		"apps/{app}/git/previews":   deployer(askPreviews),
+		"apps/{app}/git/approve":    deployer(askApprovePreview),
+		"apps/{app}/git/host":       admin(askAddGitHost),
 
 		"apps/{app}/timers/run":     deployer(askRunTimer),
 		"apps/{app}/timers/suspend": deployer(askSuspendTimer(true)),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 
@@ -33,6 +34,8 @@ type Source struct {
 	Notes []string
 	// Send packs and uploads the files that a build needs. The app must exist.
 	Send func(ctx context.Context, rack *client.Client) (digest string, warnings []string, err error)
+	// Pack returns these files as an archive instead; nil if it needs none.
+	Pack func(ctx context.Context) (io.ReadCloser, error)
 }
 
 // sourceFields returns the fields of a form that takes a source.

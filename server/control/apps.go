@@ -96,7 +96,7 @@ func appInfo(v *state.View, a *api.App, troubles []api.Trouble) api.AppInfo {
 	info := api.AppInfo{
 		Name: a.Name, Status: appStatus(v, a), Release: a.Release, Deployment: a.Deployment,
 		Locked: a.Locked, Created: a.Created, Pauses: a.Pauses, Origin: a.Origin, Expires: a.Expires,
-		Closed: a.Closed, Confined: a.Confined, Team: a.Team,
+		Preview: a.Preview, Closed: a.Closed, Confined: a.Confined, Team: a.Team,
 	}
 	if r, ok := v.Release(a.Release); ok {
 		info.ReleaseNumber = r.Number

@@ -79,14 +79,19 @@ func (s *Server) fillCopy(
 			return "", pb.FromError(err)
 		}
 	}
+	return s.copyBuild(ctx, build, api.AppName(r.GetApp()), r.GetRequestId())
+}
+
+// copyBuild gives an app a build of another one, with the images.
+func (s *Server) copyBuild(ctx context.Context, build *api.Build, app api.AppName, request string) (api.BuildID, error) {
 	archive, w := io.Pipe()
 	defer archive.Close() // ends the writer
 	go func() { w.CloseWithError(s.writeBuild(ctx, build, w)) }()
-	found, images, err := s.readBuild(ctx, api.AppName(r.GetApp()), archive)
+	found, images, err := s.readBuild(ctx, app, archive)
 	if err != nil {
 		return "", err
 	}
-	return s.createImported(ctx, api.AppName(r.GetApp()), r.GetRequestId(), found, images)
+	return s.createImported(ctx, app, request, found, images)
 }
 
 // ExpireApp sets when the rack deletes an app.
@@ -119,9 +124,13 @@ func (s *Server) expiry(v *state.View, seconds int64) (at time.Time, err error) 
 }
 
 // leaveToOthers removes from the services of a clone the host names and ports that other apps have: its manifest is
-// that of its origin.
+// that of its origin. A preview gets none at all, see confine.
 func leaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
-	if a, ok := v.App(app); !ok || a.Origin == "" {
+	a, ok := v.App(app)
+	if ok && a.Preview != nil {
+		confine(a.Preview, services)
+	}
+	if !ok || a.Origin == "" {
 		return
 	}
 	taken := func(host string) bool {

@@ -63,6 +63,13 @@ func (c *sourceChunks[M]) Read(p []byte) (int, error) {
 
 // CreateBuild checks the manifest and stores a build. The steps of the leader do the rest.
 func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb.Document, error) {
+	return s.createBuild(ctx, r, "", nil)
+}
+
+// createBuild is CreateBuild with more authors, and with an ID unless that is "".
+func (s *Server) createBuild(
+	ctx context.Context, r *pb.CreateBuildRequest, id api.BuildID, authors []string,
+) (*pb.Document, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
 		return nil, pb.Error(err)
@@ -75,7 +82,7 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	build, err := s.newBuild(v, a, req.ids.Build(), r, release{files: files})
+	build, err := s.newBuild(v, a, cmp.Or(id, req.ids.Build()), r, release{files: files})
 	if err == nil {
 		err = s.checkSource(build.Services, r.GetSource())
 	}
@@ -102,7 +109,7 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb
 			return nil, pb.Error(err)
 		}
 	}
-	build.Author, build.Reason, build.Authors = req.actor, req.reason, s.otherNames(ctx, v)
+	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
 	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build}); err != nil {
 		return nil, pb.Error(err)
 	}
@@ -137,7 +144,7 @@ func (s *Server) newBuild(
 		return nil, err
 	}
 	m, err := manifest.Load(r.GetManifest(),
-		s.options(manifest.Options{Env: env, SkipRequired: of.lenient, Files: of.files}))
+		s.optionsFor(a.Name, manifest.Options{Env: env, SkipRequired: of.lenient, Files: of.files}))
 	if err == nil {
 		err = cmp.Or(checkOrigins(v, a.Name, m, env), checkTypes(v, a, m, env), s.checkAlerts(m))
 	}

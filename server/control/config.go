@@ -15,6 +15,7 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/domains"
+	"slipway/server/githosts"
 )
 
 // Images is the part of the registry that exports and imports need.
@@ -199,6 +200,9 @@ type Config struct {
 	AWSValues func(ctx context.Context, at managed.Account, secret string, references []string) (map[string]string, error)
 	// CheckDNSProvider checks the variables of a DNS provider.
 	CheckDNSProvider func(name string, variables map[string]string) error
+	// DialGit connects to git hosts; nil uses TCP. HintGit makes the leader look at a repository, and may be nil.
+	DialGit githosts.Dial
+	HintGit func(host string, repository int64)
 	// TestChannel sends a test message to a channel.
 	TestChannel func(ctx context.Context, c *state.Channel, author string) error
 	// Resolver says where the domains of apps lead. Nil looks up nothing.

@@ -73,7 +73,7 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 		Manifest: r.manifest, EnvNames: slices.Sorted(maps.Keys(env)),
 	}
 	if r.build != "" {
-		o := s.options(manifest.Options{Env: env, Files: r.files, Placeholders: true, URL: s.publicURL(r.app)})
+		o := s.optionsFor(r.app, manifest.Options{Env: env, Files: r.files, Placeholders: true, URL: s.publicURL(r.app)})
 		built := r.built
 		if built != nil {
 			o.Outside = outsideRack(built)
@@ -113,7 +113,8 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 		if r.moves != "" {
 			err = movingResource(s.cfg.Store.View(), out, r.moves)
 		}
-		if err = cmp.Or(err, checkPlaces(s.cfg.Store.View(), out, r.moves)); err != nil {
+		if err = cmp.Or(err, checkPlaces(s.cfg.Store.View(), out, r.moves),
+			confineRelease(s.cfg.Store.View(), out, &secrets)); err != nil {
 			return nil, err
 		}
 	}

@@ -264,9 +264,9 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	if err != nil {
 		return a, err
 	}
-	values, created := map[string]string{}, time.Time{}
+	values, created, fork := map[string]string{}, time.Time{}, false
 	if app, ok := v.App(p.App); ok {
-		created = app.Created
+		created, fork = app.Created, app.Preview != nil && app.Preview.Fork
 		if values, err = open.Values(valuesOf(v, app)); err != nil {
 			return a, err
 		}
@@ -276,7 +276,10 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	args := links.Resolve(secrets.Env, nil, nil, values)
 	maps.Copy(args, secrets.Args)
 	a.Build = &api.BuildAssignment{ID: build.ID, Source: build.Source, Services: build.Services, Args: args,
-		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created}
+		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created, Fork: fork}
+	if fork { // strangers get no login to a registry
+		return a, nil
+	}
 	for r := range v.Registries() {
 		login, err := open.Registry(r)
 		if err != nil {

@@ -51,6 +51,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).volumeBackups,
 	(*search).certificates,
 	(*search).builds,
+	(*search).git,
 	(*search).deployments,
 	(*search).timers,
 	(*search).drains,
@@ -81,7 +82,9 @@ func Find(v *state.View, in Input) []api.Trouble {
 			find(s)
 		}
 		for a := range v.Apps() {
-			s.app(a)
+			if a.Preview == nil { // a pull request that does not work must wake nobody
+				s.app(a)
+			}
 		}
 		s.Memo.sweep()
 	} else if a, ok := v.App(in.App); ok {

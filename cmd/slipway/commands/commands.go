@@ -30,6 +30,7 @@ func (s CLI) All() []*cobra.Command {
 		s.teamsCommand(), s.loginsCommand(),
 		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
 		s.pipelineCommand(), s.proposeCommand(), s.proposalsCommand(), s.workflowsCommand(), s.mcpCommand(),
+		s.previewsCommand(),
 		s.addressesCommand(), s.volumesCommand(), s.whatIfCommand(), s.whyCommand(), s.whyNotCommand(),
 	}
 }

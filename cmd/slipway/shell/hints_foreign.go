@@ -20,7 +20,8 @@ var foreign = []struct{ commands, hint string }{
 	{"container, container:push", "use: slipway images push --help"},
 	{"local, local:start", "use: slipway start"},
 	{"buildpacks, stack, apps:stacks", "apps are built from a Dockerfile; to write one, use: slipway init"},
-	{"pipelines, reviewapps", "use your CI; see docs/ci.md"},
+	{"pipelines", "see: slipway pipeline --help"},
+	{"reviewapps", "use: slipway previews"},
 	{"config validate", "use: slipway validate"},
 	{"config show", "use: slipway releases manifest v1"},
 

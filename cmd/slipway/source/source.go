@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os/exec"
 	"path/filepath"
@@ -130,6 +131,15 @@ func open(dir string, m ManifestFile, args []string) (*source, error) {
 	src.keepGit = api.KeepsGit(args...) ||
 		slices.ContainsFunc(stanzas, func(b *api.BuildSpec) bool { return api.KeepsGit(b.Args...) })
 	return src, nil
+}
+
+// Pack returns the archive that Send would upload; nil if the manifest needs no files.
+func Pack(ctx context.Context, dir string, m ManifestFile) (io.ReadCloser, error) {
+	src, err := open(dir, m, nil)
+	if err != nil || src == nil {
+		return nil, err
+	}
+	return src.reader(ctx, packed{}), nil
 }
 
 // Send packs a directory and uploads it, unless the rack already has it, and returns its digest. args are the build

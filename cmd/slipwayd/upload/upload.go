@@ -37,6 +37,13 @@ func Read(ctx context.Context, u console.Upload) (*console.Source, error) {
 				", which differ from those in the source")
 		}
 	}
+	src.Pack = func(ctx context.Context) (io.ReadCloser, error) {
+		archive, err := source.Pack(ctx, u.Dir, m)
+		if err != nil {
+			return nil, explained(err, u.Dir)
+		}
+		return archive, nil
+	}
 	src.Send = func(ctx context.Context, rack *client.Client) (digest string, warnings []string, err error) {
 		var said bytes.Buffer
 		if digest, err = source.Send(ctx, shell.New(nil, &said, &said, nil), rack, u.App, u.Dir, m, nil); err != nil {

@@ -8,10 +8,10 @@ import (
 	"slipway/server/steps"
 )
 
-// Purge checks all deleted apps; there are few.
+// Purge checks all deleted apps; there are few. A preview goes at once: it may have data that were not masked.
 func Purge(v *state.View, _ state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	for d := range v.DeletedApps() {
-		if due := d.Deleted.Add(api.KeptDeleted); in.Now.Before(due) {
+		if due := d.Deleted.Add(api.KeptDeleted); in.Now.Before(due) && d.App.Preview == nil {
 			wake = steps.Sooner(wake, due)
 			continue
 		}

@@ -1,0 +1,208 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) connectionCommands() []*cobra.Command {
+	return []*cobra.Command{s.connectCommand(), s.gitDeployCommand(),
+		s.NewCommand(shell.Command{
+			Use: "disconnect", Short: "Stop following a repository", Example: "  slipway git disconnect -a shop",
+			Long: "Stop deploying the pushes to a repository, and remove the previews. The app keeps running.",
+			Run: func(ctx context.Context, _ []string) error {
+				return s.changeGit(ctx, "Disconnecting", (*client.Client).DisconnectGit)
+			},
+		}),
+		s.NewCommand(shell.Command{
+			Use: "list", Short: "List the apps that follow a repository", Example: "  slipway git list", Run: s.listGit,
+			Long: "List the apps that follow a repository, each with its last commit and what became of it.",
+		}),
+		s.NewCommand(shell.Command{
+			Use: "runs", Short: "Show what became of each commit", Example: "  slipway git runs -a shop", Run: s.listRuns,
+			Long: "Show the connection of an app, and what became of the last commits of its branch and its pull requests.",
+		}),
+	}
+}
+
+// changeGit makes a call for the app that has no answer.
+func (s CLI) changeGit(
+	ctx context.Context, what string, call func(*client.Client, context.Context, api.AppName) error,
+) error {
+	rack, app, err := s.Open(ctx)
+	if err == nil {
+		err = s.Step(what+" "+string(app), func() (string, error) { return "", call(rack, ctx, app) })
+	}
+	if err != nil {
+		return err
+	}
+	return s.Print(map[string]api.AppName{"app": app}, shell.Nothing)
+}
+
+func (s CLI) connectCommand() *cobra.Command {
+	var set api.GitSettings
+	c := s.NewCommand(shell.Command{
+		Use: "connect REPOSITORY", Short: "Deploy each push to a branch at a git host", Args: shell.Between(1, 1),
+		Long: "Let an app follow a branch. The rack deploys its head now, and then each new one, and gives the commit\n" +
+			"a status. REPOSITORY is OWNER/NAME or a URL, at a host of `slipway git hosts`. The app is created if it\n" +
+			"does not exist. To change the settings, connect again with all of them.",
+		Example: "  slipway git connect acme/shop -a shop\n" +
+			"  slipway git connect acme/all -a api --dir services/api --path services/api --path lib --wait-for-checks",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err == nil {
+				err = s.EnsureApp(ctx, rack, app)
+			}
+			if err != nil {
+				return err
+			}
+			var info api.GitInfo
+			set.Repository = args[0]
+			if err := s.Step("Connecting "+string(app), func() (string, error) {
+				info, err = rack.ConnectGit(ctx, app, set)
+				return shell.OneLine(info.URL + ", branch " + info.Branch), err
+			}); err != nil {
+				return err
+			}
+			s.Say("The rack now deploys this branch. To see how far it is: slipway git runs -a %s", app)
+			return s.Print(info, shell.Nothing)
+		},
+	})
+	f := c.Flags()
+	f.StringVar(&set.Host, "host", "", "the git host, if the rack has several")
+	f.StringVar(&set.Branch, "branch", "", "the branch that deploys (default: that of the repository)")
+	f.StringVar(&set.Dir, "dir", "", "the directory of the app in the repository")
+	f.StringVarP(&set.Manifest, "manifest", "m", "", "the manifest or Compose file in that directory")
+	f.StringArrayVar(&set.Paths, "path", nil, "deploy only if such a file has changed; may be repeated (default: --dir)")
+	f.BoolVar(&set.Wait, "wait-for-checks", false, "deploy a commit only when its other checks have passed")
+	f.StringArrayVar(&set.Checks, "check", nil, "a check that must be among them; may be repeated")
+	return c
+}
+
+func (s CLI) gitDeployCommand() *cobra.Command {
+	branch, pull := "", 0
+	c := s.NewCommand(shell.Command{
+		Use: "deploy", Short: "Deploy the head of a branch now",
+		Long: "Deploy the head of the app's branch again, or of another one, or the preview of a pull request. The paths\n" +
+			"do not count; checks, gates and approvals do. The command succeeds only if the commit is live.",
+		Example: "  slipway git deploy -a shop\n  slipway git deploy -a shop --pull 12",
+		Run: func(ctx context.Context, _ []string) error {
+			if branch != "" && pull != 0 {
+				return shell.Usage("name a branch or a pull request, not both")
+			}
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			var run api.GitRun
+			if pull != 0 {
+				run, err = rack.DeployPull(ctx, app, pull)
+			} else {
+				run, err = rack.DeployBranch(ctx, app, branch)
+			}
+			if err != nil {
+				return err
+			}
+			return s.followRun(ctx, rack, run)
+		},
+	})
+	c.Flags().StringVar(&branch, "branch", "", "another branch than the one that the app follows")
+	c.Flags().IntVar(&pull, "pull", 0, "the number of a pull request")
+	return c
+}
+
+// followRun prints each status of a run, and returns an error unless it ends as live.
+func (s CLI) followRun(ctx context.Context, rack *client.Client, run api.GitRun) error {
+	for told := ""; !run.Status.Ended(); {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(250 * time.Millisecond):
+		}
+		info, err := connectionOf(ctx, rack, run.App)
+		if code := api.CodeOf(err); err != nil && code != api.CodeUnavailable && code != api.CodeNotLeader {
+			return err
+		}
+		for _, r := range info.Runs {
+			if r.Number == run.Number {
+				run = r
+			}
+		}
+		if now := strings.TrimSpace(string(run.Status) + " " + shell.OneLine(run.Message)); now != told {
+			told = now
+			s.Say("Commit %.10s: %s", run.Commit, now)
+		}
+	}
+	if run.Status != api.RunLive {
+		return &shell.ExitError{Code: shell.ExitRolledBack,
+			Err: fmt.Errorf("commit %.10s is not live: %s", run.Commit, shell.OneLine(run.Message))}
+	}
+	return s.Print(run, shell.Nothing)
+}
+
+func connectionOf(ctx context.Context, rack *client.Client, app api.AppName) (api.GitInfo, error) {
+	all, err := rack.GitConnections(ctx, app)
+	if err != nil || len(all) == 0 {
+		return api.GitInfo{}, cmp.Or[error](err, api.Errorf(api.CodeNotFound,
+			"app %s is not connected to a repository; connect it: slipway git connect OWNER/NAME -a %[1]s", app))
+	}
+	return all[0], nil
+}
+
+func (s CLI) listGit(ctx context.Context, _ []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := rack.GitConnections(ctx, "")
+	if err != nil {
+		return err
+	}
+	return s.Print(all, func() error {
+		var rows [][]string
+		for _, g := range all {
+			var last api.GitRun
+			if len(g.Runs) > 0 {
+				last = g.Runs[0]
+			}
+			rows = append(rows, []string{string(g.App), g.Host, g.Repository, shell.OneLine(g.Branch),
+				fmt.Sprintf("%.10s", last.Commit), string(last.Status), fmt.Sprint(len(g.Pulls)), shell.OneLine(g.Problem)})
+		}
+		return s.Table([]string{"APP", "HOST", "REPOSITORY", "BRANCH", "COMMIT", "STATUS", "PULLS", "PROBLEM"}, rows)
+	})
+}
+
+func (s CLI) listRuns(ctx context.Context, _ []string) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	g, err := connectionOf(ctx, rack, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(g, func() error {
+		s.Say("%s follows branch %s of %s", app, shell.OneLine(g.Branch), g.URL)
+		if g.Problem != "" {
+			s.Say("warning: %s", shell.OneLine(g.Problem))
+		}
+		if g.NoHook != "" {
+			s.Say("note: there is no webhook, so the rack finds pushes later: %s", shell.OneLine(g.NoHook))
+		}
+		var rows [][]string
+		for _, r := range g.Runs {
+			rows = append(rows, []string{fmt.Sprint(r.Number), string(r.Target), fmt.Sprintf("%.10s", r.Commit),
+				string(r.Status), s.Ago(r.Created), shell.OneLine(r.Author), shell.OneLine(cmp.Or(r.Message, r.Title))})
+		}
+		return s.Table([]string{"RUN", "APP", "COMMIT", "STATUS", "STARTED", "AUTHOR", "ABOUT"}, rows)
+	})
+}

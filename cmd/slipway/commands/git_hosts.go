@@ -1,0 +1,133 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) gitHostsCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "hosts", Short: "List the git hosts", Run: s.listGitHosts, Example: "  slipway git hosts",
+		Long: "List the servers whose repositories apps can follow. Tokens and keys are never shown.",
+	})
+	c.AddCommand(s.addGitHostCommand(),
+		s.NewCommand(shell.Command{
+			Use: "allow NAME [RULE...]", Short: "Set what others than admins may connect", Args: shell.Between(1, 1000),
+			Long: "Add rules to a host. acme/* lets every deployer connect these repositories, acme/shop=shop-* only to\n" +
+				"such apps, and acme/*=team:web only to the apps of a team. Without a rule, all are removed. Apps that are\n" +
+				"connected stay so.",
+			Example: "  slipway git hosts allow github 'acme/*=team:web'", Run: s.allowAtGitHost,
+		}),
+		s.NewCommand(shell.Command{
+			Use: "remove NAME", Short: "Remove a git host", Args: shell.Between(1, 1),
+			Long:    "Remove a git host and its token. No app may be connected to it.",
+			Example: "  slipway git hosts remove gitlab",
+			Run: func(ctx context.Context, args []string) error {
+				rack, err := s.Connect(ctx)
+				if err == nil {
+					err = s.Step("Removing git host", func() (string, error) { return "", rack.RemoveGitHost(ctx, args[0]) })
+				}
+				if err != nil {
+					return err
+				}
+				return s.Print(map[string]string{"removed": args[0]}, shell.Nothing)
+			},
+		}))
+	return c
+}
+
+func (s CLI) addGitHostCommand() *cobra.Command {
+	var h api.GitHost
+	roots := ""
+	c := s.NewCommand(shell.Command{
+		Use: "add URL", Short: "Add or replace a git host", Args: shell.Between(1, 1),
+		Long: "Let the rack read repositories at GitHub, GitLab, Gitea or Forgejo. Standard input has the token of an\n" +
+			"account for the rack, or with --app-id the private key of a GitHub App. docs/git.md lists the rights that\n" +
+			"they need. A host with the same name is replaced, with all its settings.",
+		Example: "  slipway git hosts add https://github.com --app-id 123456 < key.pem\n" +
+			"  slipway git hosts add https://git.example.com --kind gitea --allow 'acme/*' < token",
+		Run: func(ctx context.Context, args []string) (err error) {
+			if h.URL = args[0]; roots != "" {
+				text, err := shell.ReadText(roots)
+				if h.Roots = string(text); err != nil {
+					return shell.Usage("read the certificates: %w", err)
+				}
+			}
+			credential := ""
+			if h.AppID != 0 {
+				credential, err = s.ReadInput(ctx, 64<<10)
+			} else {
+				credential, err = s.ReadSecret(ctx, "Token: ")
+			}
+			if err != nil {
+				return err
+			}
+			return s.putGitHost(ctx, h, credential)
+		},
+	})
+	f := c.Flags()
+	f.StringVar((*string)(&h.Kind), "kind", "", "github, gitlab, gitea or forgejo (default: from the URL)")
+	f.StringVar(&h.Name, "name", "", "name of the host (default: its kind)")
+	f.Int64Var(&h.AppID, "app-id", 0, "the ID of the GitHub App")
+	f.StringArrayVar(&h.Allow, "allow", nil, "repositories that deployers may connect, such as acme/*; may be repeated")
+	f.DurationVar(&h.Poll, "poll", 0, "how often the rack asks about each repository (default 1m)")
+	f.StringVar(&h.HookURL, "hook-url", "", "where the host reaches the servers (default: the published console)")
+	f.StringVar(&roots, "ca", "", "file with the CA certificates, in PEM, that verify the host")
+	return c
+}
+
+func (s CLI) putGitHost(ctx context.Context, h api.GitHost, credential string) error {
+	rack, err := s.Connect(ctx)
+	if err == nil {
+		err = s.Step("Storing git host", func() (string, error) {
+			h, err = rack.PutGitHost(ctx, h, credential)
+			return h.Name + ", as " + shell.OneLine(h.Account), err
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return s.Print(h, shell.Nothing)
+}
+
+func (s CLI) gitHosts(ctx context.Context) ([]api.GitHost, error) {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return rack.GitHosts(ctx)
+}
+
+func (s CLI) allowAtGitHost(ctx context.Context, args []string) error {
+	all, err := s.gitHosts(ctx)
+	i := slices.IndexFunc(all, func(h api.GitHost) bool { return h.Name == args[0] })
+	if i < 0 {
+		return cmp.Or[error](err, api.NotFoundSee("git host", args[0], nil, "slipway git hosts"))
+	}
+	h := all[i]
+	if h.Allow = slices.Compact(slices.Sorted(slices.Values(append(h.Allow, args[1:]...)))); len(args) == 1 {
+		h.Allow = nil
+	}
+	return s.putGitHost(ctx, h, "")
+}
+
+func (s CLI) listGitHosts(ctx context.Context, _ []string) error {
+	all, err := s.gitHosts(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(all, func() error {
+		var rows [][]string
+		for _, h := range all {
+			rows = append(rows, []string{h.Name, string(h.Kind), h.URL, h.Account, strings.Join(h.Allow, " ")})
+		}
+		return s.Table([]string{"NAME", "KIND", "URL", "ACCOUNT", "ALLOW"}, rows)
+	})
+}

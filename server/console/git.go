@@ -1,0 +1,187 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"slipway/api"
+)
+
+// gitPage is the data of the page with the connection of an app. Git is nil if it has none.
+type gitPage struct {
+	App            api.AppName
+	Git            *api.GitInfo
+	Deploys, Admin bool
+}
+
+// showGit shows what became of the commits of an app, and its previews.
+func showGit(l *call) (*page, error) {
+	g, err := l.git()
+	data := gitPage{l.app(), g, l.deploys(), l.admin()}
+	return &page{Title: "Git of " + string(l.app()), Tab: "git",
+		Parts: []part{{ID: "git", Data: data}, {ID: "previews", Data: data}, {ID: "git-runs", Data: data}}}, err
+}
+
+// git returns the connection of the app; nil if it has none.
+func (l *call) git() (*api.GitInfo, error) {
+	all, err := l.rack.GitConnections(l, l.app())
+	if len(all) == 0 {
+		return nil, err
+	}
+	return &all[0], nil
+}
+
+// gitForm returns the beginning of a form about the connection of the app.
+func (l *call) gitForm(title, label, command string) (*form, *api.GitInfo, error) {
+	g, err := l.git()
+	if g == nil {
+		return nil, nil, cmp.Or[error](err, api.Errorf(api.CodeNotFound, "app %s is not connected to a repository", l.app()))
+	}
+	return &form{Title: title, Label: label, Back: l.at("git"), Tab: "git", Command: l.command("%s", command),
+		Basis: basis(g.GitSettings, g.Previews)}, g, nil
+}
+
+func ticked(is bool) string { return map[bool]string{true: "on"}[is] }
+
+// lines returns the lines of a field that are not empty.
+func (l *call) lines(name string) (all []string) {
+	for line := range strings.Lines(l.text(name)) {
+		if line = strings.TrimSpace(line); line != "" {
+			all = append(all, line)
+		}
+	}
+	return all
+}
+
+func askConnectGit(l *call) (*form, error) {
+	g, err1 := l.git()
+	hosts, err2 := l.rack.GitHosts(l)
+	old := cmp.Or(g, &api.GitInfo{}).GitSettings
+	host := field{Name: "host", Label: "Git host", Kind: "select", Value: old.Host}
+	for _, h := range hosts {
+		host.Options = append(host.Options, option{h.Name, h.Name + " at " + h.URL})
+	}
+	f := &form{
+		Title: "Connect " + string(l.app()) + " to a repository", Label: "Connect", Back: l.at("git"), Tab: "git",
+		Says:    "The rack deploys the head of the branch now, and then each new one. The commit gets a status.",
+		Command: l.command("git connect OWNER/NAME"), Basis: basis(old),
+		Fields: []field{host,
+			{Name: "repository", Label: "Repository", Required: true, Hint: "acme/shop", Value: old.Repository},
+			{Name: "branch", Label: "Branch", Value: old.Branch, Help: "Empty for the default branch."},
+			{Name: "dir", Label: "Directory of the app", Value: old.Dir, Help: "Empty for the root."},
+			{Name: "manifest", Label: "Manifest or Compose file", Value: old.Manifest, Help: "Only if it has another name."},
+			{Name: "paths", Label: "Deploy only if these have changed", Kind: "area", Value: strings.Join(old.Paths, "\n"),
+				Help: "One pattern on each line, as in .dockerignore. Empty for the directory of the app."},
+			{Name: "wait", Label: "Wait until the other checks of a commit have passed", Kind: "checkbox", Value: ticked(old.Wait)},
+			{Name: "checks", Label: "Checks that must be among them", Kind: "area", Value: strings.Join(old.Checks, "\n")},
+		},
+		do: func() (outcome, error) {
+			_, err := l.rack.ConnectGit(l, l.app(), api.GitSettings{Host: l.field("host"), Repository: l.field("repository"),
+				Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("manifest"), Paths: l.lines("paths"),
+				Wait: l.checked("wait"), Checks: l.lines("checks")})
+			return said("Connected.", err)
+		},
+	}
+	if len(hosts) == 0 {
+		f.Warnings = []string{"The rack has no git host yet. An admin must add one first."}
+	}
+	return f, firstError(err1, err2)
+}
+
+func askDisconnectGit(l *call) (*form, error) {
+	f, g, err := l.gitForm("Disconnect "+string(l.app()), "Disconnect", "git disconnect")
+	if err != nil {
+		return nil, err
+	}
+	f.Says, f.Danger = fmt.Sprintf("Pushes to %s are not deployed any more, and the previews go.", g.Repository), true
+	f.do = func() (outcome, error) { return said("Disconnected.", l.rack.DisconnectGit(l, l.app())) }
+	return f, nil
+}
+
+func askDeployGit(l *call) (*form, error) {
+	f, g, err := l.gitForm("Deploy a branch now", "Deploy", "git deploy")
+	if err != nil {
+		return nil, err
+	}
+	f.Says = "The rack deploys the head of the branch, whichever files have changed. Checks and gates still count."
+	f.Fields = []field{{Name: "branch", Label: "Branch", Value: g.Branch, Required: true}}
+	f.do = func() (outcome, error) {
+		run, err := l.rack.DeployBranch(l, l.app(), l.field("branch"))
+		return said(fmt.Sprintf("Commit %.10s is on its way.", run.Commit), err)
+	}
+	return f, nil
+}
+
+func askPreviews(l *call) (*form, error) {
+	f, g, err := l.gitForm("Previews of "+string(l.app()), "Save", "previews enable")
+	if err != nil {
+		return nil, err
+	}
+	old := cmp.Or(g.Previews, &api.PreviewSettings{Max: 5})
+	f.Says = "Each pull request gets an app with its own databases, and with no variable of this one."
+	f.Fields = []field{
+		{Name: "max", Label: "At most", Kind: "number", Value: strconv.Itoa(old.Max), Help: "0 removes all previews."},
+		{Name: "variables", Label: "Set variables", Kind: "area",
+			Help: "One NAME=VALUE on each line. Forks get none. Now set: " + cmp.Or(strings.Join(old.Variables, ", "), "none")},
+		{Name: "seed", Label: "Seed command", Value: old.Seed, Help: "Optional. It fills the empty databases."},
+		{Name: "mask", Label: "Mask command", Value: old.Mask,
+			Help: "Optional. With it, previews begin with the last backups of this app, which it must clean."},
+		{Name: "service", Label: "Service for these commands", Value: string(old.Service), Help: "Empty for the first."},
+	}
+	f.do = func() (outcome, error) {
+		most, err1 := l.whole("max", "the number of previews")
+		set, _, err2 := l.pasted("variables")
+		if err := firstError(err1, err2); err != nil {
+			return outcome{}, err
+		}
+		if most == 0 {
+			return said("Pull requests get no previews.", l.rack.DisablePreviews(l, l.app()))
+		}
+		return said("Saved.", l.rack.EnablePreviews(l, l.app(), api.PreviewSettings{Max: most, Seed: l.field("seed"),
+			Mask: l.field("mask"), Service: api.ServiceName(l.field("service"))}, set, nil))
+	}
+	return f, nil
+}
+
+func askApprovePreview(l *call) (*form, error) {
+	f, g, err := l.gitForm("Let a commit of a fork run", "Approve", "previews approve PULL COMMIT")
+	if err != nil {
+		return nil, err
+	}
+	p, err := find(g.Pulls, "pull request", l.field("pull"), func(p *api.PreviewInfo) string { return fmt.Sprint(p.Number) })
+	if err != nil {
+		return nil, err
+	}
+	f.Says, f.Basis = fmt.Sprintf("Commit %s of %s will run in your rack. Read it first.", p.Commit, p.Author), p.Commit
+	f.do = func() (outcome, error) {
+		return said("Approved.", l.rack.ApprovePreview(l, l.app(), p.Number, p.Commit))
+	}
+	return f, nil
+}
+
+func askAddGitHost(l *call) (*form, error) {
+	return &form{
+		Title: "Add a git host", Label: "Add", Back: l.at("git"), Tab: "git", Command: "slipway git hosts add URL",
+		Says: "All apps of the rack can use it. A host with the same name is replaced, with all its settings.",
+		Fields: []field{
+			{Name: "url", Label: "URL", Required: true, Hint: "https://github.com"},
+			{Name: "kind", Label: "Kind", Kind: "select", Options: options(api.GitHub, api.GitLab, api.Gitea)},
+			{Name: "name", Label: "Name", Help: "Empty for that of its kind."},
+			{Name: "credential", Label: "Token, or private key of a GitHub App", Kind: "area", Required: true},
+			{Name: "id", Label: "ID of the GitHub App", Kind: "number", Value: "0", Help: "0 for a token."},
+			{Name: "allow", Label: "Repositories that deployers may connect", Kind: "area",
+				Help: "One on each line, such as acme/* or acme/shop=shop-*. Empty if only admins may."},
+		},
+		do: func() (outcome, error) {
+			id, err := l.whole("id", "the ID of the App")
+			if err != nil {
+				return outcome{}, err
+			}
+			h, err := l.rack.PutGitHost(l, api.GitHost{Name: l.field("name"), Kind: api.GitKind(l.field("kind")),
+				URL: l.field("url"), AppID: int64(id), Allow: l.lines("allow")}, l.text("credential"))
+			return said(fmt.Sprintf("Added git host %s, where the rack is %s.", h.Name, h.Account), err)
+		},
+	}, nil
+}

@@ -1,0 +1,50 @@
+package console
+
+import (
+	"context"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+)
+
+func (f *fakeRack) ListGit(context.Context, *pb.AppRequest) (*pb.Documents, error) {
+	const commit = "3f786850e387550fdab836ed7e6dc881de23001b"
+	return pb.Docs([]api.GitInfo{{
+		GitConnection: api.GitConnection{App: "shop", Previews: &api.PreviewSettings{Max: 5}, Problem: sick(f, hostile),
+			GitSettings: api.GitSettings{Host: "gitea", Repository: "acme/shop", Branch: "main"}},
+		URL: "https://git.example.com/acme/shop",
+		Runs: []api.GitRun{{Target: "shop", Commit: commit, Title: "Fix " + sick(f, hostile), Author: "gitea:ann",
+			Status: api.RunLive, Deployment: "D12", Created: f.ago(time.Hour)}},
+		Pulls: []api.PreviewInfo{{App: "shop-pr-7", Status: api.RunWaiting, Unapproved: true,
+			PullRequest: api.PullRequest{Number: 7, Title: "Add " + sick(f, hostile), Commit: commit, Author: "bob", Fork: true}}},
+	}}), nil
+}
+
+func (f *fakeRack) ListGitHosts(context.Context, *pb.GetRackRequest) (*pb.Documents, error) {
+	return pb.Docs([]api.GitHost{{Name: "gitea", Kind: api.Gitea, URL: "https://git.example.com"}}), nil
+}
+
+func (f *fakeRack) PutGitHost(context.Context, *pb.GitHostRequest) (*pb.Document, error) {
+	return pb.Doc(api.GitHost{Name: "gitea", Account: "bot"}), nil
+}
+
+func (f *fakeRack) ConnectGit(context.Context, *pb.ConnectGitRequest) (*pb.Document, error) {
+	return pb.Doc(api.GitInfo{}), nil
+}
+
+func (f *fakeRack) DeployGit(context.Context, *pb.GitRunRequest) (*pb.Document, error) {
+	return pb.Doc(api.GitRun{}), nil
+}
+
+func (f *fakeRack) DisconnectGit(context.Context, *pb.AppRequest) (*pb.Empty, error) {
+	return &pb.Empty{}, nil
+}
+
+func (f *fakeRack) SetPreviews(context.Context, *pb.SetPreviewsRequest) (*pb.Empty, error) {
+	return &pb.Empty{}, nil
+}
+
+func (f *fakeRack) ApprovePreview(context.Context, *pb.GitRunRequest) (*pb.Empty, error) {
+	return &pb.Empty{}, nil
+}

@@ -1,0 +1,288 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"strconv"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/server/githosts"
+	"slipway/server/steps/git"
+)
+
+// ListGit describes the connection of an app, or all that the caller may see.
+func (s *Server) ListGit(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, err := s.readFor(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	all := []api.GitInfo{}
+	for g := range v.GitConnections() {
+		if _, err := v.Connected(g.App); err == nil && (r.GetApp() == "" || r.GetApp() == string(g.App)) &&
+			s.cfg.Callers.Visible(ctx, g.App) {
+			all = append(all, gitInfo(v, g, r.GetApp() != ""))
+		}
+	}
+	return documents(all, nil)
+}
+
+// gitInfo describes a connection. Unless it is whole, it has only the last run of its branch.
+func gitInfo(v *state.View, g *state.GitConnection, whole bool) api.GitInfo {
+	info := api.GitInfo{GitConnection: g.GitConnection, Runs: []api.GitRun{}, Pulls: []api.PreviewInfo{}}
+	if h, ok := v.GitHost(g.Host); ok {
+		info.URL = h.URL + "/" + g.Repository
+	}
+	for _, r := range v.GitRuns(g.App) {
+		if whole || r.Pull == 0 && len(info.Runs) == 0 {
+			info.Runs = append(info.Runs, *r)
+		}
+	}
+	for _, k := range v.Pulls(g.App) {
+		if last := v.LastGitRun(g.App, k.Number); last != nil && k.Closed.IsZero() {
+			a, exists := v.Preview(g.App, k.Number)
+			info.Pulls = append(info.Pulls, api.PreviewInfo{PullRequest: k.PullRequest, App: last.Target,
+				Exists: exists && !a.Deleting, Status: last.Status, Message: last.Message, Unapproved: k.Unapproved(),
+				URLs: git.URLs(v, k)})
+		}
+	}
+	return info
+}
+
+// ConnectGit lets an app follow a branch. The leader's loop does the rest.
+func (s *Server) ConnectGit(ctx context.Context, r *pb.ConnectGitRequest) (*pb.Document, error) {
+	return document(s.connectGit(ctx, r))
+}
+
+func (s *Server) connectGit(ctx context.Context, r *pb.ConnectGitRequest) (info api.GitInfo, err error) {
+	v, a, err1 := s.readApp(ctx, r.GetApp())
+	set, err2 := pb.Unmarshal[api.GitSettings](r.GetSettings())
+	if err := cmp.Or(err1, err2); err != nil {
+		return info, err
+	}
+	h, err := hostOf(v, &set)
+	if err := cmp.Or(err, checkGitSettings(&set)); err != nil {
+		return info, err
+	}
+	id := int64(0)
+	if g, err := v.Connected(a.Name); err == nil && g.Host == h.Name && strings.EqualFold(g.Repository, set.Repository) {
+		id = g.RepositoryID // the app may read that one already
+	}
+	denied := func(name string) bool { return id == 0 && !s.cfg.Callers.IsAdmin(ctx) && !mayConnect(h, name, a) }
+	which := string(a.Name)
+	if a.Team != "" {
+		which = "team:" + string(a.Team)
+	}
+	refusal := api.Errorf(api.CodeDenied, "git host %s does not allow %s for %s; ask an admin to connect it, or to "+
+		"allow it: slipway git hosts allow %[1]s %[2]s=%[3]s", h.Name, set.Repository, which)
+	if denied(set.Repository) {
+		return info, refusal
+	}
+	client, err := s.openGitHost(h)
+	if err != nil {
+		return info, err
+	}
+	defer client.Close()
+	repo, err := client.Repository(id, set.Repository).Refresh(ctx)
+	if err != nil {
+		return info, hostError(h, set.Repository, err)
+	}
+	if denied(repo.Name) { // the name was an old one
+		return info, refusal
+	}
+	set.Repository, set.Branch = repo.Name, cmp.Or(set.Branch, repo.Default)
+	if _, err := headOf(ctx, h, repo, set.Branch); err != nil {
+		return info, err
+	}
+	cmd := state.ConnectGit{App: a.Name, Settings: set, RepositoryID: repo.ID}
+	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "connect", cmd); err != nil {
+		return info, err
+	}
+	s.hint(h.Name, repo.ID)
+	v = s.cfg.Store.View()
+	g, gone := v.Connected(a.Name)
+	if gone != nil {
+		return info, gone
+	}
+	return gitInfo(v, g, true), nil
+}
+
+// hostOf returns the host that settings mean. It turns the URL of a repository into its name.
+func hostOf(v *state.View, set *api.GitSettings) (*state.GitHost, error) {
+	var fitting []*state.GitHost
+	isURL := strings.Contains(set.Repository, "://")
+	for h := range v.GitHosts() {
+		if (set.Host == "" || set.Host == h.Name) && (!isURL || strings.HasPrefix(set.Repository, h.URL+"/")) {
+			fitting = append(fitting, h)
+		}
+	}
+	switch len(fitting) {
+	case 0:
+		return nil, api.Errorf(api.CodeNotFound,
+			"the rack has no git host for this repository; see: slipway git hosts; an admin adds one: slipway git hosts add URL")
+	case 1:
+		h := fitting[0]
+		set.Host, set.Repository = h.Name, strings.TrimSuffix(strings.Trim(strings.TrimPrefix(set.Repository, h.URL), "/"),
+			".git")
+		return h, nil
+	}
+	return nil, api.Errorf(api.CodeInvalid, "the rack has several git hosts; name one with --host, see: slipway git hosts")
+}
+
+func checkGitSettings(set *api.GitSettings) error {
+	if set.Dir = path.Clean(set.Dir); set.Dir == "." {
+		set.Dir = ""
+	}
+	for _, name := range []string{set.Dir, set.Manifest} {
+		if name != "" && (!fs.ValidPath(name) || len(name) > 1000) {
+			return api.Errorf(api.CodeInvalid, "%.100q is not a path inside the repository, such as services/web", name)
+		}
+	}
+	if set.Wait = set.Wait || len(set.Checks) > 0; len(strings.Join(set.Checks, " ")) > remarkMax {
+		return api.Errorf(api.CodeInvalid, "the names of the checks are longer than %d bytes, the limit", remarkMax)
+	}
+	return cmp.Or(githosts.CheckName(set.Repository), githosts.CheckPaths(set.Paths))
+}
+
+func hostError(h *state.GitHost, repository string, err error) error {
+	if githosts.Missing(err) {
+		return api.Errorf(api.CodeNotFound, "%s has no repository %s that %s may read; check the name, or give it access",
+			h.URL, repository, h.Account)
+	}
+	return api.Errorf(api.CodeConflict, "%s cannot be read now: %w", repository, err)
+}
+
+func headOf(ctx context.Context, h *state.GitHost, repo githosts.Repository, branch string) (githosts.Head, error) {
+	if err := githosts.CheckBranch(branch); err != nil {
+		return githosts.Head{}, err
+	}
+	head, err := repo.Head(ctx, branch)
+	if err != nil {
+		return head, hostError(h, repo.Name, err)
+	}
+	if head.Commit == "" {
+		return head, api.Errorf(api.CodeNotFound, "%s has no branch %q; push it, or name another one", repo.Name, branch)
+	}
+	return head, nil
+}
+
+// DisconnectGit ends the connection of an app.
+func (s *Server) DisconnectGit(ctx context.Context, r *pb.AppRequest) (*pb.Empty, error) {
+	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.DisconnectGit{App: api.AppName(r.GetApp())})
+}
+
+// readConnection returns a view, and the connection of an app in it.
+func (s *Server) readConnection(ctx context.Context, app string) (*state.View, *state.GitConnection, error) {
+	v, a, err := s.readApp(ctx, app)
+	if err != nil {
+		return nil, nil, err
+	}
+	g, none := v.Connected(a.Name)
+	if none != nil {
+		return nil, nil, none
+	}
+	return v, g, nil
+}
+
+// DeployGit starts a run for the head of a branch, or for a pull request.
+func (s *Server) DeployGit(ctx context.Context, r *pb.GitRunRequest) (*pb.Document, error) {
+	return document(s.deployGit(ctx, r))
+}
+
+func (s *Server) deployGit(ctx context.Context, r *pb.GitRunRequest) (*api.GitRun, error) {
+	v, g, err := s.readConnection(ctx, r.GetApp())
+	if err != nil {
+		return nil, err
+	}
+	req := s.request(ctx, r.GetRequestId())
+	run := api.GitRun{App: g.App, Target: g.App, Pull: int(r.GetPull()), Branch: cmp.Or(r.GetBranch(), g.Branch),
+		Author: req.actor, Forced: true, Status: api.RunWaiting, Build: req.ids.Build()}
+	if run.Pull != 0 {
+		k, err := v.FindPull(g.App, run.Pull)
+		if err != nil {
+			return nil, err
+		}
+		run.Target, run.Branch, run.Commit, run.Title = state.PreviewName(g.App, k.Number), k.Branch, k.Commit, k.Title
+	} else if err := s.findHead(ctx, v, g, &run); err != nil {
+		return nil, err
+	}
+	res, err := s.propose(ctx, req, "run", state.StartGitRun{Run: run})
+	if err != nil {
+		return nil, err
+	}
+	s.hint(g.Host, g.RepositoryID)
+	run.Number, err = strconv.Atoi(res.Value)
+	return &run, err
+}
+
+func (s *Server) findHead(ctx context.Context, v *state.View, g *state.GitConnection, run *api.GitRun) error {
+	h, _ := v.GitHost(g.Host) // it stays as long as its connections
+	client, err := s.openGitHost(h)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	repo, err := client.Repository(g.RepositoryID, g.Repository).Refresh(ctx)
+	if err != nil {
+		return hostError(h, g.Repository, err)
+	}
+	head, err := headOf(ctx, h, repo, run.Branch)
+	run.Commit, run.Title = head.Commit, head.Title
+	return err
+}
+
+// Commit is the source of a run.
+type Commit struct {
+	File, Manifest string
+	// Source is an archive; nil if the manifest needs no files.
+	Source io.ReadCloser
+	// Set are variables that the app must get for it, and Authors the e-mail addresses in the commit.
+	Set     map[string]string
+	Authors []string
+}
+
+// Earlier returns the manifest and the variables of the newest release of an app.
+func (s *Server) Earlier(app api.AppName) (manifest string, env map[string]string, err error) {
+	r, ok := newestRelease(s.cfg.Store.View(), app)
+	if !ok {
+		return "", map[string]string{}, nil
+	}
+	env, err = s.releaseEnv(r)
+	return r.Manifest, env, err
+}
+
+// BuildCommit creates the build of a run, which is deployed as that of `slipway deploy` is. The state refuses a second
+// one.
+func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c Commit) (err error) {
+	r := &pb.CreateBuildRequest{App: string(run.Target), Manifest: c.Manifest, ManifestFile: c.File, GitSha: run.Commit,
+		Description: fmt.Sprintf("%.100s %.10s %s", run.Branch, run.Commit, run.Title),
+		Options:     pb.Marshal(api.BuildOptions{Promote: true})}
+	if c.Source != nil {
+		if r.Source, _, err = s.cfg.Objects.Put(ctx, c.Source, s.cfg.SourceMax); err != nil {
+			return err
+		}
+	}
+	if err := cmp.Or(s.setVariables(ctx, run.Target, c.Set), s.renewPreview(ctx, run)); err != nil {
+		return err
+	}
+	_, account, _ := strings.Cut(run.Author, ":")
+	_, err = s.createBuild(ctx, r, run.Build, append(c.Authors, cmp.Or(account, run.Author)))
+	if _, exists := s.cfg.Store.View().Build(run.Build); exists {
+		return nil
+	}
+	return pb.FromError(err)
+}
+
+func (s *Server) setVariables(ctx context.Context, app api.AppName, set map[string]string) error {
+	if len(set) == 0 {
+		return nil
+	}
+	_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: set, Parent: newestParent})
+	return pb.FromError(err)
+}

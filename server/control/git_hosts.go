@@ -1,0 +1,146 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/server/githosts"
+)
+
+// GitHost opens the secrets of a git host.
+func (s *Secrets) GitHost(h *state.GitHost) (state.GitSecrets, error) {
+	return open[state.GitSecrets](s.keyring, h.Sealed, "git/"+h.Name+"/"+h.URL)
+}
+
+// ListGitHosts lists the git hosts. Only admins see who may connect what.
+func (s *Server) ListGitHosts(ctx context.Context, _ *pb.GetRackRequest) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	hosts := []api.GitHost{}
+	for h := range v.GitHosts() {
+		if s.cfg.Callers.IsAdmin(ctx) {
+			hosts = append(hosts, h.GitHost)
+		} else {
+			hosts = append(hosts, api.GitHost{Name: h.Name, Kind: h.Kind, URL: h.URL})
+		}
+	}
+	return documents(hosts, nil)
+}
+
+// PutGitHost stores a git host, if that accepts the credential.
+func (s *Server) PutGitHost(ctx context.Context, r *pb.GitHostRequest) (*pb.Document, error) {
+	return document(s.putGitHost(ctx, r))
+}
+
+func (s *Server) putGitHost(ctx context.Context, r *pb.GitHostRequest) (h api.GitHost, err error) {
+	v, err1 := s.read(ctx)
+	h, err2 := pb.Unmarshal[api.GitHost](r.GetHost())
+	if err := cmp.Or(err1, err2, checkGitHost(&h)); err != nil {
+		return h, err
+	}
+	secrets := state.GitSecrets{Hook: NewPassword()}
+	if old, ok := v.GitHost(h.Name); ok && old.URL == h.URL { // a credential never goes to another address
+		if secrets, err = s.secrets.GitHost(old); err != nil {
+			return h, err
+		}
+	}
+	secrets.Credential = cmp.Or(r.GetCredential(), secrets.Credential)
+	client, err := githosts.New(h, secrets.Credential, s.cfg.DialGit)
+	if err != nil {
+		return h, err
+	}
+	defer client.Close()
+	if h.Account, err = client.Login(ctx); err != nil {
+		return h, api.Errorf(api.CodeInvalid, "git host %s was not stored: %w; check its URL, kind and token", h.Name, err)
+	}
+	record := state.GitHost{GitHost: h}
+	if record.Sealed, err = seal(s.secrets.keyring, secrets, "git/"+h.Name+"/"+h.URL); err != nil {
+		return h, err
+	}
+	if _, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "host", state.PutGitHost{Host: record}); err != nil {
+		return h, err
+	}
+	for g := range v.GitConnections() {
+		if g.Host == h.Name && g.Problem != "" {
+			s.hint(g.Host, g.RepositoryID)
+		}
+	}
+	return h, nil
+}
+
+// checkGitHost completes and checks what an admin says about a host.
+func checkGitHost(h *api.GitHost) error {
+	h.URL = strings.TrimRight(h.URL, "/")
+	h.Kind = cmp.Or(h.Kind, map[string]api.GitKind{"https://github.com": api.GitHub, "https://gitlab.com": api.GitLab,
+		"https://codeberg.org": api.Gitea}[h.URL])
+	if h.Kind == "forgejo" {
+		h.Kind = api.Gitea
+	}
+	h.Name = cmp.Or(h.Name, string(h.Kind))
+	hook, err := url.Parse(h.HookURL)
+	switch {
+	case h.Kind == "":
+		return api.Errorf(api.CodeInvalid, "name the kind of the git host: github, gitlab, gitea or forgejo")
+	case h.Poll != 0 && (h.Poll < time.Second || h.Poll > 24*time.Hour):
+		return api.Errorf(api.CodeInvalid, "the time between polls is %s, which is not from 1s to 24h", h.Poll)
+	case h.HookURL != "" && (err != nil || hook.Host == "" || hook.Scheme != "https" && hook.Scheme != "http"):
+		return api.Errorf(api.CodeInvalid, "the URL for webhooks is not like https://rack.example.com")
+	}
+	for _, rule := range h.Allow {
+		repositories, apps, limited := strings.Cut(rule, "=")
+		_, err1 := path.Match(repositories, "")
+		_, err2 := path.Match(apps, "")
+		if !strings.Contains(repositories, "/") || limited && apps == "" || err1 != nil || err2 != nil {
+			return api.Errorf(api.CodeInvalid, "%.100q is not like acme/*, acme/shop=shop-* or acme/*=team:NAME", rule)
+		}
+	}
+	return api.CheckName("git host", h.Name)
+}
+
+// mayConnect reports whether a host lets others than admins connect an app to a repository. Members of a team
+// choose the names of its apps, so these do not count.
+func mayConnect(h *state.GitHost, repository string, a *api.App) bool {
+	matches := func(pattern, name string) bool {
+		ok, _ := path.Match(strings.ToLower(pattern), strings.ToLower(name)) // it was checked
+		return ok
+	}
+	return slices.ContainsFunc(h.Allow, func(rule string) bool {
+		repositories, apps, limited := strings.Cut(rule, "=")
+		return matches(repositories, repository) &&
+			(!limited || a.Team == "" && matches(apps, string(a.Name)) || a.Team != "" && apps == "team:"+string(a.Team))
+	})
+}
+
+// RemoveGitHost removes a git host.
+func (s *Server) RemoveGitHost(ctx context.Context, r *pb.GitHostRequest) (*pb.Empty, error) {
+	h, err := pb.Unmarshal[api.GitHost](r.GetHost())
+	if err == nil {
+		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "host", state.RemoveGitHost{Name: h.Name})
+	}
+	return done(err)
+}
+
+// openGitHost returns a client of a host, which the caller closes.
+func (s *Server) openGitHost(h *state.GitHost) (*githosts.Host, error) {
+	secrets, err := s.secrets.GitHost(h)
+	if err != nil {
+		return nil, err
+	}
+	return githosts.New(h.GitHost, secrets.Credential, s.cfg.DialGit)
+}
+
+func (s *Server) hint(host string, repository int64) {
+	if s.cfg.HintGit != nil {
+		s.cfg.HintGit(host, repository)
+	}
+}

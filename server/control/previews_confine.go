@@ -1,0 +1,68 @@
+package control
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// previewIdle is after how long without use a service of a preview sleeps.
+const previewIdle = 10 * time.Minute
+
+func isPreview(v *state.View, app api.AppName) bool {
+	a, ok := v.App(app)
+	return ok && a.Preview != nil
+}
+
+// optionsFor is options for the manifest of an app. A preview gets no privileges, and nothing at AWS.
+func (s *Server) optionsFor(app api.AppName, o manifest.Options) manifest.Options {
+	if o = s.options(o); isPreview(s.cfg.Store.View(), app) {
+		o.AllowPrivileged, o.AWS = false, false
+	}
+	return o
+}
+
+// confine removes from the services of a preview what reaches beyond it, and makes them small. Its manifest is that of
+// a pull request, and so decides none of this.
+func confine(preview *api.PreviewOf, services []api.ServiceSpec) {
+	for i := range services {
+		s := &services[i]
+		s.Domains, s.Redirects, s.Balancers, s.HostPorts, s.Certificate = nil, nil, nil, nil, ""
+		s.Paths = slices.DeleteFunc(slices.Clone(s.Paths), func(p api.HostPath) bool { return p.Host != "" })
+		s.Allow, s.Priority, s.Canary, s.Rehearse, s.Copies = nil, 1, nil, false, 0
+		if s.Backups, s.BackupSchedule = -1, ""; s.Resource != "" {
+			s.History = -1
+			continue
+		}
+		n := min(max(s.Scale.Count, s.Scale.Max), 1)
+		if s.Agent {
+			s.Agent, s.Internal, n = false, true, 1
+		}
+		s.Scale.Count, s.Scale.Min, s.Scale.Max, s.Scale.Targets, s.Scale.Idle = n, n, n, nil, 0
+		switch {
+		case preview.Stage == api.PreviewUnmasked:
+			s.Scale.Count, s.Scale.Min, s.Scale.Max, s.Hooks, s.Once, s.DependsOn = 0, 0, 0, nil, false, nil
+		case s.Routed() && n == 1:
+			s.Scale.Min, s.Scale.Idle = 0, previewIdle
+		}
+	}
+}
+
+// confineRelease removes from the release of a preview what would reach others, and refuses what endangers its node.
+func confineRelease(v *state.View, r *api.Release, secrets *api.ReleaseSecrets) error {
+	if !isPreview(v, r.App) {
+		return nil
+	}
+	r.Alerts, r.Drains, secrets.Drains = nil, nil, nil
+	for i := range r.Services {
+		if asked := r.Services[i].Privileges(); len(asked) > 0 {
+			return api.Errorf(api.CodeDenied, "service %s asks for %s, which no preview gets", r.Services[i].Name,
+				strings.Join(asked, " and "))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,362 @@
+package git
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/githosts"
+	"slipway/server/steps/git"
+)
+
+// HookPath is where the servers take the webhooks of a host, before its name.
+const HookPath = "/hooks/git/"
+
+const (
+	pollDefault = time.Minute
+	// checksPoll is how often the leader asks while a run waits for checks.
+	checksPoll = 15 * time.Second
+	// hintGap is the least time between two looks at a repository, however many webhooks name it.
+	hintGap = 250 * time.Millisecond
+	// At GitHub, a repository gets hintBurst looks at once, and then one in each hintSteady.
+	hintBurst, hintSteady = 20, 15 * time.Second
+	// hookAgain is the pause after a host has refused a webhook.
+	hookAgain = time.Hour
+	// looksMax limits the looks at one host that run at once.
+	looksMax = 8
+)
+
+// gapOf returns the time that each call of a look without a hint costs. GitHub allows an App 5,000 calls an hour.
+func gapOf(kind api.GitKind) time.Duration {
+	if kind == api.GitHub {
+		return 1200 * time.Millisecond
+	}
+	return 300 * time.Millisecond
+}
+
+// host is the client of one version of a git host. It is nil if err says why there is none.
+type host struct {
+	*githosts.Host
+	record *state.GitHost
+	secret string
+	err    error
+	// Only the loop uses these. paid counts the calls for which free was moved, which is when it may poll again.
+	looks int
+	paid  int64
+	free  time.Time
+}
+
+func (h *host) close() {
+	if h.Host != nil {
+		h.Close()
+	}
+}
+
+func (t *term) host(name string) *host {
+	record, ok := t.Store.View().GitHost(name)
+	if !ok {
+		return &host{record: &state.GitHost{}, err: fmt.Errorf("git host %s was removed", name)}
+	}
+	if h := t.hosts[name]; h != nil && h.record == record {
+		return h
+	} else if h != nil {
+		h.close()
+	}
+	secrets, err := t.Secrets.GitHost(record)
+	h := &host{record: record, secret: secrets.Hook, err: err}
+	if err == nil {
+		h.Host, h.err = githosts.New(record.GitHost, secrets.Credential, t.Dial)
+	}
+	t.hosts[name] = h
+	return h
+}
+
+type repoKey struct {
+	host string
+	id   int64
+}
+
+// repo is what the leader remembers of a repository. Several apps may follow it.
+type repo struct {
+	repoKey
+	apps map[api.AppName]bool
+	seen *git.Seen
+	// due is when it should be polled. urgent means that it does not wait for its turn.
+	due time.Time
+	// free is the earliest time for that. paid is when the looks so far would have ended at their steady rate.
+	free, paid      time.Time
+	urgent, looking bool
+	failures        int
+	// Only a look uses these.
+	hookTried time.Time
+	hookFor   string
+	asked     map[int]askedPull
+}
+
+// askedPull remembers that a version of a pull request had no approval.
+type askedPull struct {
+	version string
+	// first is when it was asked first. sure is set if it was asked again so much later that no comment can hide in the
+	// same second.
+	first time.Time
+	sure  bool
+}
+
+// track returns what the leader remembers of a connection; nil if there is none.
+func (t *term) track(v *state.View, name api.AppName) *app {
+	g, ok := v.GitConnection(name)
+	a := t.apps[name]
+	if a != nil && (!ok || a.repo.repoKey != repoKey{g.Host, g.RepositoryID}) {
+		t.runTasks(context.Background(), name, a, nil)
+		if delete(a.repo.apps, name); len(a.repo.apps) == 0 {
+			delete(t.repos, a.repo.repoKey)
+		}
+		delete(t.apps, name)
+		a = nil
+	}
+	if a != nil || !ok {
+		return a
+	}
+	k := repoKey{g.Host, g.RepositoryID}
+	if t.repos[k] == nil {
+		t.repos[k] = &repo{repoKey: k, apps: map[api.AppName]bool{}}
+	}
+	a = &app{repo: t.repos[k], tasks: map[git.Task]*attempt{}}
+	if last := v.LastGitRun(name, 0); last != nil && last.Status == api.RunWaiting {
+		a.repo.urgent = true
+	}
+	a.repo.apps[name], t.apps[name] = true, a
+	return a
+}
+
+// look starts the looks that are due, and returns how long it is until the next one.
+func (t *term) look(ctx context.Context) (next time.Duration) {
+	t.takeHints()
+	now, oldest := time.Now(), map[string]*repo{}
+	next = time.Hour
+	for _, r := range t.repos {
+		switch other := oldest[r.host]; {
+		case r.looking:
+		case r.urgent && now.Before(r.free):
+			next = min(next, r.free.Sub(now))
+		case r.urgent:
+			t.begin(ctx, r)
+		case other == nil || r.due.Before(other.due):
+			oldest[r.host] = r
+		}
+	}
+	for name, r := range oldest {
+		h := t.host(name)
+		if wait := max(r.due.Sub(now), h.free.Sub(now)); wait > 0 {
+			next = min(next, wait)
+		} else {
+			h.free = now.Add(gapOf(h.record.Kind))
+			t.begin(ctx, r)
+			next = min(next, gapOf(h.record.Kind))
+		}
+	}
+	return next
+}
+
+// takeHints marks the repositories that were named. A hint for one that is being looked at causes another look.
+func (t *term) takeHints() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for k := range t.hints {
+		if t.repos[k] == nil { // the loop may not have seen a new connection yet
+			v := t.Store.View()
+			for g := range v.GitConnections() {
+				if k == (repoKey{g.Host, g.RepositoryID}) {
+					t.track(v, g.App)
+				}
+			}
+		}
+		if r := t.repos[k]; r != nil {
+			r.urgent = true
+		}
+	}
+	clear(t.hints)
+}
+
+// begin starts a look, unless too many run. The end of one wakes the loop.
+func (t *term) begin(ctx context.Context, r *repo) {
+	h, apps := t.host(r.host), slices.Sorted(maps.Keys(r.apps))
+	if h.looks >= looksMax {
+		return
+	}
+	h.looks++
+	r.looking, r.urgent, r.free = true, false, time.Now().Add(hintGap)
+	if h.record.Kind == api.GitHub { // each comment of a stranger is a hint
+		r.paid = time.Now().Add(max(time.Until(r.paid), 0) + hintSteady)
+		r.free = time.Now().Add(max(time.Until(r.paid)-hintBurst*hintSteady, hintGap))
+	}
+	v := t.Store.View()
+	t.spawn(ctx, func() func() {
+		seen := &git.Seen{Index: v.Index(), At: time.Now(), Heads: map[string]git.Head{}, Pulls: map[string][]git.Pull{},
+			Checks: map[string]map[string]string{}}
+		if err := r.ask(ctx, v, h, apps, seen); err != nil {
+			seen = &git.Seen{Index: seen.Index, Problem: err.Error()}
+		}
+		return func() { t.end(r, h, seen) }
+	})
+}
+
+func (t *term) end(r *repo, h *host, seen *git.Seen) {
+	now, poll := time.Now(), cmp.Or(h.record.Poll, pollDefault)
+	h.looks--
+	r.looking, r.seen = false, seen
+	if h.Host != nil { // all calls count, but polls never stop for long
+		cost := time.Duration(h.Calls()-h.paid) * gapOf(h.Kind)
+		h.paid, h.free = h.Calls(), now.Add(min(max(h.free.Sub(now)-gapOf(h.Kind), 0)+cost, poll+time.Minute))
+	}
+	if r.failures++; seen.Problem == "" {
+		r.failures = 0
+	} else {
+		poll = min(poll, pause(r.failures))
+	}
+	for name := range r.apps {
+		t.dirty[name] = true
+		v := t.Store.View()
+		g, ok := v.GitConnection(name)
+		if last := v.LastGitRun(name, 0); ok && g.Wait && seen.Problem == "" &&
+			(last != nil && last.Status == api.RunWaiting || seen.Heads[g.Branch].Commit != g.Head) {
+			poll = min(poll, checksPoll)
+		}
+		if ok && seen.Index < g.Changed { // it has asked too early
+			r.urgent = true
+		}
+	}
+	r.due = now.Add(poll)
+}
+
+// ask asks the host for all that the connections of some apps need.
+func (r *repo) ask(ctx context.Context, v *state.View, h *host, apps []api.AppName, seen *git.Seen) error {
+	var all []*state.GitConnection
+	for _, name := range apps {
+		if g, err := v.Connected(name); err == nil {
+			all = append(all, g)
+		}
+	}
+	if h.err != nil || len(all) == 0 {
+		return h.err
+	}
+	at, err := h.Repository(r.id, all[0].Repository).Refresh(ctx)
+	if githosts.Missing(err) {
+		return fmt.Errorf("%s is gone, or %s may not read it any more: %w", at.Name, h.Account, err)
+	} else if err != nil {
+		return err
+	}
+	seen.Name = at.Name
+	r.putHook(ctx, v, h, at, all, seen) // first, so that no later push is missed
+	for _, g := range all {
+		if err := askBranch(ctx, v, at, g, seen); err != nil {
+			return err
+		}
+		if _, asked := seen.Pulls[g.Branch]; g.Previews != nil && !asked {
+			if err := r.askPulls(ctx, v, at, g.Branch, all, seen); err != nil {
+				seen.Warning = "list the pull requests: " + err.Error()
+			}
+		}
+	}
+	return nil
+}
+
+func askBranch(ctx context.Context, v *state.View, at githosts.Repository, g *state.GitConnection, s *git.Seen) error {
+	if _, asked := s.Heads[g.Branch]; !asked {
+		head, err := at.Head(ctx, g.Branch)
+		if err != nil {
+			return err
+		}
+		s.Heads[g.Branch] = git.Head(head)
+	}
+	last := v.LastGitRun(g.App, 0)
+	if !g.Wait || last == nil || last.Status != api.RunWaiting && last.Status != api.RunBlocked ||
+		s.Checks[last.Commit] != nil {
+		return nil
+	}
+	results, err := at.Checks(ctx, last.Commit)
+	if githosts.Missing(err) { // the commit is gone
+		return nil
+	}
+	s.Checks[last.Commit] = results
+	return err
+}
+
+func (r *repo) askPulls(
+	ctx context.Context, v *state.View, at githosts.Repository, branch string, all []*state.GitConnection,
+	seen *git.Seen,
+) error {
+	var known []int
+	for _, g := range all {
+		for _, k := range v.Pulls(g.App) {
+			if k.Closed.IsZero() && g.Branch == branch && !slices.Contains(known, k.Number) {
+				known = append(known, k.Number)
+			}
+		}
+	}
+	pulls, err := at.Pulls(ctx, branch, known)
+	if err != nil {
+		return err
+	}
+	var open []git.Pull
+	if r.asked == nil || len(r.asked) > 1000 {
+		r.asked = map[int]askedPull{}
+	}
+	for _, p := range pulls {
+		one, was := git.Pull{PullRequest: p.PullRequest}, r.asked[p.Number]
+		waits := slices.ContainsFunc(all, func(g *state.GitConnection) bool {
+			k, ok := v.Pull(g.App, p.Number)
+			return g.Previews != nil && g.Branch == branch && (!ok || k.Approved != p.Commit)
+		})
+		if version := p.Commit + p.Updated; was.version != version {
+			was = askedPull{version: version, first: time.Now()}
+		}
+		if p.Fork && waits && !was.sure {
+			began := time.Now()
+			if one.Approver, err = at.Approver(ctx, p.Number, git.ApproveCommand(p.Commit)); err != nil {
+				seen.Warning = fmt.Sprintf("find out who has approved pull request %d: %s", p.Number, err)
+			}
+			was.sure = err == nil && one.Approver == "" && began.Sub(was.first) > 5*time.Second
+			r.asked[p.Number] = was
+		}
+		open = append(open, one)
+	}
+	seen.Pulls[branch] = open
+	return nil
+}
+
+// putHook lets the host send webhooks, unless it does.
+func (r *repo) putHook(
+	ctx context.Context, v *state.View, h *host, at githosts.Repository, all []*state.GitConnection, seen *git.Seen,
+) {
+	base := strings.TrimSuffix(h.HookURL, "/")
+	if name := v.Rack().ConsoleHost(); base == "" && name != "" {
+		base = v.Rack().URL(name)
+	}
+	if base == "" {
+		seen.NoHook = "the rack has no public address; an admin can give it one: slipway console publish"
+		return
+	}
+	to := base + HookPath + h.Name
+	want := git.Digest(fmt.Sprint(to, h.record.Version))
+	if slices.ContainsFunc(all, func(g *state.GitConnection) bool { return g.Hook == want }) {
+		seen.Hook = want
+		return
+	}
+	if r.hookFor == want && time.Since(r.hookTried) < hookAgain && all[0].NoHook != "" {
+		seen.NoHook = all[0].NoHook
+		return
+	}
+	r.hookFor, r.hookTried = want, time.Now()
+	if err := at.PutHook(ctx, to, h.secret); err != nil {
+		seen.NoHook = fmt.Sprintf("%s may not add a webhook: %s", h.Account, err)
+		return
+	}
+	seen.Hook = want
+}

@@ -1,0 +1,197 @@
+package git
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/console"
+	"slipway/server/control"
+	"slipway/server/githosts"
+	"slipway/server/steps/git"
+)
+
+// Rack changes apps, with the checks that the calls of users get.
+type Rack interface {
+	Earlier(app api.AppName) (manifest string, env map[string]string, err error)
+	BuildCommit(ctx context.Context, r *api.GitRun, c control.Commit) error
+	OpenPreview(ctx context.Context, r *api.GitRun) error
+	ImportIntoPreview(ctx context.Context, r *api.GitRun) error
+	StartPreview(ctx context.Context, r *api.GitRun) error
+	RunPreviewHook(ctx context.Context, r *api.GitRun) error
+}
+
+// job is one attempt at a task.
+type job struct {
+	*term
+	v    *state.View
+	g    *state.GitConnection
+	repo githosts.Repository
+}
+
+// do does a task. An error means that it should be tried again.
+func (t *term) do(ctx context.Context, h *host, app api.AppName, task git.Task) error {
+	j := job{term: t, v: t.Store.View()}
+	g, ok := j.v.GitConnection(app)
+	if h.err != nil || !ok {
+		return h.err
+	}
+	j.g, j.repo = g, h.Repository(g.RepositoryID, g.Repository)
+	if task.Kind == git.Comment {
+		return j.comment(ctx, task.Number)
+	}
+	r, ok := j.v.GitRun(app, task.Number)
+	switch {
+	case !ok:
+		return nil
+	case task.Kind == git.Status:
+		return j.status(ctx, r)
+	}
+	err := j.advance(ctx, task.Kind, r)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	move := state.MoveGitRun{App: app, Number: r.Number, Status: api.RunFailed, Message: fmt.Sprintf("%.1000s", err)}
+	if code := api.CodeOf(err); code == api.CodeInternal || code == api.CodeUnavailable || code == api.CodeNotLeader ||
+		code == api.CodeExhausted && task.Kind == git.Open { // a quota may have room later
+		move.Status = r.Status
+	}
+	if move.Status != r.Status || move.Message != r.Message {
+		return errors.Join(err, t.propose(ctx, move))
+	}
+	return err
+}
+
+func (j job) advance(ctx context.Context, kind git.TaskKind, r *api.GitRun) error {
+	switch as := j.As(ctx, r.Author, r.Target); kind {
+	case git.Open:
+		return j.open(as, r)
+	case git.Import:
+		return j.Rack.ImportIntoPreview(as, r)
+	case git.Start:
+		return j.Rack.StartPreview(as, r)
+	case git.Hook:
+		return j.Rack.RunPreviewHook(j.As(ctx, git.HookActor, r.Target), r)
+	default:
+		return j.build(as, r)
+	}
+}
+
+// comparison returns what a commit must differ from to be deployed. While the app is changing, nobody knows that.
+func (j job) comparison(r *api.GitRun) (since string, paths []string) {
+	if paths = j.g.Paths; len(paths) == 0 && j.g.Dir != "" {
+		paths = []string{j.g.Dir}
+	}
+	a, ok := j.v.App(r.App)
+	deployed := j.v.DeployedGitRun(r.App)
+	if !ok || r.Forced || deployed == nil || len(paths) == 0 || r.Pull == 0 && j.v.TargetRelease(a) != a.Release {
+		return "", nil
+	}
+	return deployed.Commit, paths
+}
+
+func (j job) open(ctx context.Context, r *api.GitRun) error {
+	open := func(string, githosts.Fetched) error { return j.Rack.OpenPreview(ctx, r) }
+	if since, _ := j.comparison(r); since == "" {
+		return open("", githosts.Fetched{})
+	}
+	return j.withFiles(ctx, r, true, open)
+}
+
+func (j job) build(ctx context.Context, r *api.GitRun) error {
+	if j.Read == nil {
+		return api.Errorf(api.CodeConflict, "this server reads no sources")
+	}
+	return j.withFiles(ctx, r, r.Pull == 0, func(dir string, got githosts.Fetched) error {
+		src, err := j.Read(ctx, console.Upload{App: r.Target, Dir: dir, File: j.g.Manifest,
+			Earlier: func() (string, map[string]string, error) { return j.Rack.Earlier(r.Target) }})
+		if err != nil {
+			return err
+		}
+		c := control.Commit{File: src.File, Manifest: src.Manifest, Set: src.Set, Authors: got.Emails}
+		if c.Source, err = src.Pack(ctx); err != nil {
+			return err
+		}
+		if c.Source != nil {
+			defer c.Source.Close()
+		}
+		return j.Rack.BuildCommit(ctx, r, c)
+	})
+}
+
+// withFiles calls use with a directory that has the files of the app. With filter, it skips a run that changes nothing.
+func (j job) withFiles(
+	ctx context.Context, r *api.GitRun, filter bool, use func(dir string, got githosts.Fetched) error,
+) error {
+	select {
+	case j.fetches <- struct{}{}:
+		defer func() { <-j.fetches }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := os.MkdirAll(j.Dir, 0o700); err != nil {
+		return err
+	}
+	tmp, err := os.MkdirTemp(j.Dir, "")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(tmp)
+	f := githosts.Fetch{Commit: r.Commit, Dir: j.g.Dir, Work: filepath.Join(tmp, "git"),
+		Into: filepath.Join(tmp, "upload", "source")}
+	if filter {
+		f.Since, f.Paths = j.comparison(r)
+	}
+	if err := errors.Join(os.Mkdir(f.Work, 0o700), os.MkdirAll(f.Into, 0o755)); err != nil {
+		return err
+	}
+	got, err := j.Fetch(j.repo, ctx, f)
+	switch {
+	case err != nil:
+		return err
+	case got.Unchanged:
+		return j.propose(ctx, state.MoveGitRun{App: r.App, Number: r.Number, Status: api.RunSkipped,
+			Message: fmt.Sprintf("no file of the app differs from the deployed commit %.10s", f.Since)})
+	}
+	return use(f.Into, got)
+}
+
+// clearDir removes what a leader that was killed has left.
+func (t *term) clearDir() {
+	if err := os.RemoveAll(t.Dir); err != nil {
+		t.Log.Warn("old commits not removed", "err", err)
+	}
+}
+
+// checkName returns the name of the statuses of an app. Racks and apps can share a repository.
+func (j job) checkName() string { return git.OwnChecks + j.v.Rack().Name + "/" + string(j.g.App) }
+
+func (j job) status(ctx context.Context, r *api.GitRun) error {
+	name := j.checkName()
+	if r.Pull != 0 {
+		name += "/preview"
+	}
+	word, text := git.StatusOf(r)
+	if err := j.repo.SetStatus(ctx, r.Commit, name, word, text, j.Console(j.v)+git.PageOf(j.v, r)); err != nil &&
+		!githosts.Missing(err) {
+		return fmt.Errorf("set the status of a commit: %w", err)
+	}
+	return j.propose(ctx, state.TellGitRun{App: r.App, Number: r.Number, Status: r.Status})
+}
+
+func (j job) comment(ctx context.Context, number int) error {
+	k, ok := j.v.Pull(j.g.App, number)
+	if !ok || git.CommentOf(j.v, k) == "" {
+		return nil
+	}
+	text := git.CommentOf(j.v, k)
+	id, err := j.repo.PutComment(ctx, number, k.Comment, "<!-- "+j.checkName()+" -->", text)
+	if err != nil && !githosts.Missing(err) {
+		return fmt.Errorf("comment on pull request %d: %w", number, err)
+	}
+	return j.propose(ctx, state.TellPull{App: k.App, Number: number, Comment: id, Told: git.Digest(text)})
+}

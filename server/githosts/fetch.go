@@ -1,0 +1,315 @@
+package githosts
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/moby/patternmatcher"
+
+	"slipway/api"
+)
+
+// The limits of a commit: of what is fetched, and of the files of the app.
+const (
+	fetchMax = 15 * time.Minute
+	sizeMax  = 2 * api.GiB
+	filesMax = 200_000
+)
+
+// Fetch asks for the files of a commit.
+type Fetch struct {
+	Commit string
+	Dir    string // in the repository
+	// Since is a commit to compare with, or "". If no file that Paths match differs from it, nothing is written.
+	Since string
+	Paths []string
+	// Work is an empty directory for git, and Into one for the files.
+	Work, Into string
+}
+
+// Fetched describes a commit.
+type Fetched struct {
+	Unchanged bool
+	// Emails are the addresses of its author and committer.
+	Emails []string
+}
+
+// git runs git on a repository without files, hooks or settings.
+type git struct {
+	dir string
+	env []string
+}
+
+// Fetch writes the files of a commit. The token is only in the environment of git, and goes only to the host. An error
+// with the code invalid is about the commit; others may pass.
+func (r Repository) Fetch(ctx context.Context, f Fetch) (got Fetched, err error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchMax)
+	defer cancel()
+	if !commitRule.MatchString(f.Commit) {
+		return got, api.Errorf(api.CodeInvalid, "%.80q is no commit", f.Commit)
+	}
+	g, err := r.openGit(ctx, f)
+	if err != nil {
+		return got, err
+	}
+	from := r.host.URL + "/" + r.Name + ".git"
+	// After a force push, the host may not have the older commit any more.
+	compare := commitRule.MatchString(f.Since) && len(f.Paths) > 0 && g.fetch(ctx, from, f.Commit, f.Since) == nil
+	if compare {
+		got.Unchanged, err = g.unchanged(ctx, f)
+	} else {
+		err = g.fetch(ctx, from, f.Commit)
+	}
+	if err != nil || got.Unchanged {
+		return got, err
+	}
+	about, err := g.run(ctx, "log", "-1", "--format=%ct %ae %ce", f.Commit)
+	words := strings.Fields(about)
+	if err != nil || len(words) == 0 {
+		return got, fmt.Errorf("read the commit: %w", err)
+	}
+	seconds, _ := strconv.ParseInt(words[0], 10, 64) // any time will do
+	for _, email := range words[1:min(len(words), 3)] {
+		got.Emails = append(got.Emails, line(email))
+	}
+	return got, g.write(ctx, f, time.Unix(seconds, 0))
+}
+
+func (r Repository) openGit(ctx context.Context, f Fetch) (*git, error) {
+	token, err := r.token(ctx)
+	if err != nil {
+		return nil, err
+	}
+	login := base64.StdEncoding.EncodeToString([]byte(r.pick("x-access-token:", "oauth2:") + token))
+	settings := [][2]string{{"http.extraHeader", "Authorization: Basic " + login}, {"http.followRedirects", "false"},
+		{"fetch.unpackLimit", "1"}, {"maintenance.auto", "false"}, {"core.fsync", "none"}}
+	g := &git{dir: f.Work, env: []string{"GIT_DIR=" + f.Work, "HOME=" + f.Work, "GIT_CONFIG_NOSYSTEM=1", "LC_ALL=C",
+		"GIT_TERMINAL_PROMPT=0", "GIT_ALLOW_PROTOCOL=https:http", "GIT_LITERAL_PATHSPECS=1", "GIT_ALLOC_LIMIT=1g",
+		fmt.Sprint("GIT_CONFIG_COUNT=", len(settings))}}
+	for i, s := range settings {
+		g.env = append(g.env, fmt.Sprintf("GIT_CONFIG_KEY_%d=%s", i, s[0]), fmt.Sprintf("GIT_CONFIG_VALUE_%d=%s", i, s[1]))
+	}
+	for _, name := range []string{"PATH", "HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"} {
+		if value := os.Getenv(name); value != "" {
+			g.env = append(g.env, name+"="+value)
+		}
+	}
+	if r.host.Roots != "" {
+		file := filepath.Join(f.Work, "roots.pem")
+		if err := os.WriteFile(file, []byte(r.host.Roots), 0o600); err != nil {
+			return nil, err
+		}
+		g.env = append(g.env, "GIT_SSL_CAINFO="+file)
+	}
+	_, err = g.run(ctx, "init", "--quiet", "--bare", "--template=",
+		"--object-format="+map[int]string{40: "sha1", 64: "sha256"}[len(f.Commit)])
+	return g, err
+}
+
+func (g *git) command(ctx context.Context, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, "git", args...)
+	c.Dir, c.Env, c.SysProcAttr = g.dir, g.env, &syscall.SysProcAttr{Setpgid: true}
+	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) } // with its helpers
+	return c
+}
+
+// errTooMuch means that git has printed more than the names of filesMax files take.
+var errTooMuch = api.Errorf(api.CodeInvalid, "the commit has too many files; the limit is %d", filesMax)
+
+// run returns what git prints.
+func (g *git) run(ctx context.Context, args ...string) (string, error) {
+	const outputMax = 64 << 20
+	c := g.command(ctx, args...)
+	var said bytes.Buffer
+	c.Stderr = &said
+	pipe, err := c.StdoutPipe()
+	if err == nil {
+		err = c.Start()
+	}
+	if err != nil {
+		return "", fmt.Errorf("run git, which each server needs: %w", err)
+	}
+	out, _ := io.ReadAll(io.LimitReader(pipe, outputMax)) // Wait tells of a failure
+	pipe.Close()
+	switch err := c.Wait(); {
+	case len(out) == outputMax:
+		return "", errTooMuch
+	case err != nil:
+		return "", fmt.Errorf("git %s: %s (%w)", args[0], line(said.String()), err)
+	}
+	return string(out), nil
+}
+
+// fetch fetches commits without their history, and gives up when they are too large.
+func (g *git) fetch(ctx context.Context, from string, commits ...string) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		for tick := time.Tick(time.Second); ctx.Err() == nil; <-tick {
+			packs, _ := os.ReadDir(filepath.Join(g.dir, "objects", "pack")) // none at first
+			for _, pack := range packs {
+				if info, err := pack.Info(); err == nil && api.Bytes(info.Size()) > sizeMax {
+					cancel(api.Errorf(api.CodeInvalid, "the commit is larger than %s, the limit", sizeMax))
+				}
+			}
+		}
+	}()
+	_, err := g.run(ctx, append([]string{"fetch", "--quiet", "--depth=1", "--no-tags", "--no-recurse-submodules", "--",
+		from}, commits...)...)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// CheckPaths returns an error if patterns cannot be read.
+func CheckPaths(paths []string) error {
+	if _, err := patternmatcher.New(paths); err != nil || len(paths) > 100 || len(strings.Join(paths, "")) > 8<<10 {
+		return api.Errorf(api.CodeInvalid, "the paths are not up to 100 patterns as in .dockerignore, such as web/**")
+	}
+	return nil
+}
+
+func (g *git) unchanged(ctx context.Context, f Fetch) (bool, error) {
+	out, err := g.run(ctx, "diff-tree", "-r", "-z", "--name-only", "--no-renames", f.Since, f.Commit)
+	if err != nil {
+		return false, err
+	}
+	paths, err := patternmatcher.New(f.Paths)
+	if err != nil {
+		return false, err
+	}
+	return !slices.ContainsFunc(strings.Split(out, "\x00"), func(name string) bool {
+		matches, err := paths.MatchesOrParentMatches(name)
+		return name != "" && (matches || err != nil)
+	}), nil
+}
+
+// blob is a file or a link of a commit.
+type blob struct {
+	mode, id, name string
+	size           int64
+}
+
+// blobs lists the files below the directory, by their paths in it.
+func (g *git) blobs(ctx context.Context, f Fetch) (all []blob, err error) {
+	out, err := g.run(ctx, "ls-tree", "-r", "-l", "-z", f.Commit, "--", path.Clean(f.Dir)+"/")
+	if err != nil {
+		return nil, err
+	}
+	var size api.Bytes
+	for entry := range strings.SplitSeq(out, "\x00") {
+		about, name, _ := strings.Cut(entry, "\t")
+		words := strings.Fields(about)
+		if len(words) != 4 {
+			continue
+		}
+		b := blob{mode: words[0], id: words[2], name: strings.TrimPrefix(name, f.Dir+"/")}
+		b.size, _ = strconv.ParseInt(words[3], 10, 64) // a submodule has none
+		switch all, size = append(all, b), size+api.Bytes(b.size); {
+		case words[1] != "blob":
+			return nil, api.Errorf(api.CodeInvalid,
+				"%.200q is a submodule, which the rack does not fetch; commit its files, or use slipway deploy", name)
+		case !fs.ValidPath(b.name) || b.mode == linkMode && b.size > 4<<10:
+			return nil, api.Errorf(api.CodeInvalid, "%.200q cannot be a file of a source; rename or remove it", name)
+		case len(all) > filesMax:
+			return nil, errTooMuch
+		case size > sizeMax:
+			return nil, api.Errorf(api.CodeInvalid, "the files of the commit are larger than %s, the limit", sizeMax)
+		}
+	}
+	if len(all) == 0 {
+		return nil, api.Errorf(api.CodeInvalid, "the commit has no files in the directory %q", path.Clean(f.Dir))
+	}
+	return all, nil
+}
+
+const linkMode = "120000"
+
+// write writes the files itself, so that no attribute or filter of the repository acts.
+func (g *git) write(ctx context.Context, f Fetch, at time.Time) error {
+	all, err := g.blobs(ctx, f)
+	if err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(f.Into)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	var ids strings.Builder
+	for _, b := range all {
+		ids.WriteString(b.id + "\n")
+	}
+	c := g.command(ctx, "cat-file", "--batch")
+	c.Stdin = strings.NewReader(ids.String())
+	pipe, err := c.StdoutPipe()
+	if err == nil {
+		err = c.Start()
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { _, _ = pipe.Close(), c.Wait() }() // a failure shows as a file that is cut
+	in := bufio.NewReader(pipe)
+	for _, b := range all {
+		if err := writeBlob(root, b, in, at); errors.Is(err, io.EOF) || errors.Is(err, syscall.ENOSPC) {
+			return fmt.Errorf("write %.200q: %w", b.name, err)
+		} else if err != nil {
+			return api.Errorf(api.CodeInvalid, "%.200q: %w", b.name, err)
+		}
+	}
+	for _, b := range all { // on this server, such a link would lead to its files
+		if b.mode == linkMode {
+			if _, err := root.Stat(b.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return api.Errorf(api.CodeInvalid,
+					"the link %.200q leads out of the directory of the app; create it in the Dockerfile instead", b.name)
+			}
+		}
+	}
+	return nil
+}
+
+const lfsPointer = "version https://git-lfs.github.com/spec/v1\n"
+
+func writeBlob(root *os.Root, b blob, in *bufio.Reader, at time.Time) error {
+	if _, err := in.ReadString('\n'); err != nil { // its header
+		return err
+	}
+	defer in.Discard(1) //nolint:errcheck // the newline after it; the next header tells of a failure
+	if err := root.MkdirAll(path.Dir(b.name), 0o755); err != nil {
+		return err
+	}
+	if b.mode == linkMode {
+		var to strings.Builder
+		if _, err := io.CopyN(&to, in, b.size); err != nil {
+			return err
+		}
+		return root.Symlink(to.String(), b.name)
+	}
+	if first, _ := in.Peek(min(len(lfsPointer), int(b.size))); string(first) == lfsPointer {
+		return errors.New("it is in Git LFS, which the rack does not fetch; commit the file itself, or use slipway deploy")
+	}
+	mode := map[bool]fs.FileMode{false: 0o644, true: 0o755}[b.mode == "100755"]
+	file, err := root.OpenFile(b.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyN(file, in, b.size)
+	return errors.Join(err, file.Chmod(mode), file.Close(), root.Chtimes(b.name, at, at))
+}

@@ -1,0 +1,136 @@
+package githosts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"slipway/api"
+)
+
+// Pull is an open pull request. Updated changes with it, and with its comments.
+type Pull struct {
+	api.PullRequest
+	Updated string
+}
+
+// anyPull has the fields of all hosts.
+type anyPull struct {
+	Number, IID  int
+	Title, State string
+	User, Author user
+	Updated      string `json:"updated_at"`
+	Head, Base   struct {
+		Ref, SHA string
+		Repo     struct{ ID int64 }
+	}
+	SHA    string
+	Source string `json:"source_branch"`
+	Target string `json:"target_branch"`
+	From   int64  `json:"source_project_id"`
+}
+
+// Pulls returns the open pull requests into a branch: those that changed last, and those of known.
+func (r Repository) Pulls(ctx context.Context, branch string, known []int) (open []Pull, err error) {
+	query := map[api.GitKind]string{
+		api.GitHub: "/pulls?state=open&sort=updated&direction=desc&base=",
+		api.Gitea:  "/pulls?state=open&sort=recentupdate&base_branch=",
+		api.GitLab: "/merge_requests?state=opened&order_by=updated_at&target_branch=",
+	}[r.host.Kind]
+	var all []anyPull
+	if err := r.call(ctx, paged(query+url.QueryEscape(branch)+"&", 1), nil, &all); err != nil {
+		return nil, err
+	}
+	for _, number := range known { // that it is not in the list does not prove that it is closed
+		if !slices.ContainsFunc(all, func(p anyPull) bool { return cmp.Or(p.Number, p.IID) == number }) {
+			var p anyPull
+			err := r.call(ctx, fmt.Sprint(r.pick("GET /pulls/", "GET /merge_requests/"), number), nil, &p)
+			if all = append(all, p); err != nil && !Missing(err) {
+				return nil, err
+			}
+		}
+	}
+	for _, p := range all {
+		commit := cmp.Or(p.Head.SHA, p.SHA)
+		if !slices.Contains([]string{"open", "opened", "locked"}, p.State) || cmp.Or(p.Base.Ref, p.Target) != branch ||
+			!commitRule.MatchString(commit) {
+			continue
+		}
+		open = append(open, Pull{api.PullRequest{
+			Number: cmp.Or(p.Number, p.IID), Title: line(p.Title), Branch: line(cmp.Or(p.Head.Ref, p.Source)), Commit: commit,
+			Author: cmp.Or(p.User.name(), p.Author.name()),
+			// With AGit, each reader can send Gitea a pull request that has no branch and no other repository.
+			Fork: cmp.Or(p.Head.Repo.ID, p.From) != r.ID || strings.HasPrefix(p.Head.Ref, "refs/") ||
+				p.Head.Ref+p.Source == "",
+		}, p.Updated})
+	}
+	return open, nil
+}
+
+type comment struct {
+	ID           int64
+	Body         string
+	User, Author user
+}
+
+func (c comment) writer() user { return cmp.Or(c.User, c.Author) }
+
+func (r Repository) commentsPath(pull int) string {
+	return fmt.Sprintf(r.pick("/issues/%d/comments", "/merge_requests/%d/notes"), pull)
+}
+
+// Approver returns somebody with write access who has written a comment that is exactly a text; "" if nobody has.
+func (r Repository) Approver(ctx context.Context, pull int, text string) (string, error) {
+	comments, err := list(ctx, r, r.commentsPath(pull)+"?", whole[comment])
+	asked := map[user]bool{}
+	for _, c := range comments {
+		who := c.writer()
+		if strings.Trim(c.Body, " \r\n`") != text || asked[who] {
+			continue
+		}
+		asked[who] = true
+		var rights struct {
+			Permission string
+			Level      int `json:"access_level"`
+		}
+		err := r.call(ctx, r.pick("GET /collaborators/"+url.PathEscape(who.name())+"/permission",
+			fmt.Sprint("GET /members/all/", who.ID)), nil, &rights)
+		if err != nil && !Missing(err) {
+			return "", err
+		}
+		const developer = 30
+		if rights.Level >= developer || slices.Contains([]string{"write", "admin", "owner"}, rights.Permission) {
+			return who.name(), nil
+		}
+	}
+	return "", err
+}
+
+// PutComment edits the rack's comment that begins with a mark, or writes it, and returns its ID. id is 0 if it is not
+// known: an earlier leader may still have written one.
+func (r Repository) PutComment(ctx context.Context, pull int, id int64, mark, text string) (int64, error) {
+	if id == 0 {
+		comments, err := list(ctx, r, r.commentsPath(pull)+"?", whole[comment])
+		if err != nil {
+			return 0, err
+		}
+		for _, c := range comments {
+			if c.writer().name() == r.host.Account && strings.HasPrefix(c.Body, mark) {
+				id = c.ID
+			}
+		}
+	}
+	body := object{"body": mark + "\n" + text}
+	if id != 0 {
+		call := fmt.Sprint(r.pick("PATCH /issues/comments/", "PUT "+r.commentsPath(pull)+"/"), id)
+		if err := r.call(ctx, call, body, nil); !Missing(err) {
+			return id, err
+		}
+	}
+	var made comment
+	err := r.call(ctx, "POST "+r.commentsPath(pull), body, &made)
+	return made.ID, err
+}

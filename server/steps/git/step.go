@@ -1,0 +1,197 @@
+// Package git decides what makes an app and its previews match their repository. It does not care why the leader has
+// looked at the repository, so webhooks may be lost, late or repeated.
+package git
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+const (
+	// farewell is how long something that has ended waits until the host knows that.
+	farewell = time.Minute
+	// tellFor is how long after the end of a run the rack tries to tell the host.
+	tellFor = 24 * time.Hour
+)
+
+// Seen is what a host has said about a repository.
+type Seen struct {
+	// Index is that of the state when the leader began to ask, and At is when it did.
+	Index uint64
+	At    time.Time
+	// Problem is why it could not be read. The other fields are empty then.
+	Problem string
+	// Warning is why something about its pull requests is not known. That holds up no branch.
+	Warning string
+	Name    string
+	// Hook and NoHook are as in the connection.
+	Hook, NoHook string
+	// Heads has the branches that were asked for. One that does not exist has no commit.
+	Heads map[string]Head
+	// Pulls has the open pull requests by the branch that they are for, if they were asked for.
+	Pulls map[string][]Pull
+	// Checks has the results of checks by commit and name: pending, success or failure.
+	Checks map[string]map[string]string
+}
+
+// Head is the newest commit of a branch.
+type Head struct{ Commit, Title, Author string }
+
+// Pull is an open pull request. Approver is somebody with write access who has approved its commit; "" for nobody.
+type Pull struct {
+	api.PullRequest
+	Approver string
+}
+
+// Input is what Step cannot read from the state.
+type Input struct {
+	Now time.Time
+	IDs *api.IDs
+	// Seen is nil if this leader has not looked yet.
+	Seen *Seen
+	// Untold is why the host could not be told something; "" if it could.
+	Untold string
+}
+
+// TaskKind says what a task does.
+type TaskKind string
+
+// The kinds of tasks.
+const (
+	Build   TaskKind = "build"   // fetch the commit of the run, and create its build
+	Open    TaskKind = "open"    // create the preview of the run
+	Import  TaskKind = "import"  // give the preview the build that its app runs
+	Start   TaskKind = "start"   // deploy that, which starts only the databases
+	Hook    TaskKind = "hook"    // run the command for the data of the preview
+	Status  TaskKind = "status"  // tell the host of the run
+	Comment TaskKind = "comment" // edit the comment of the pull request
+)
+
+// Task is work that waits for something slow. It is wanted for as long as plans have it, and may be done twice.
+type Task struct {
+	Kind TaskKind
+	// Number is that of the run; for a comment, that of the pull request.
+	Number int
+}
+
+// Plan is what to do for a connection. If it has commands, Step must see their result before any task starts.
+type Plan struct {
+	Commands []state.Command
+	Tasks    []Task
+	// Busy means that builds, processes or time may change the plan.
+	Busy bool
+}
+
+type pass struct {
+	Input
+	Plan
+	v    *state.View
+	g    *state.GitConnection
+	runs []*api.GitRun
+}
+
+func (p *pass) do(cmd state.Command) { p.Commands = append(p.Commands, cmd) }
+
+func (p *pass) task(kind TaskKind, number int) { p.Tasks = append(p.Tasks, Task{kind, number}) }
+
+// Step returns the plan for the connection of an app.
+func Step(v *state.View, app api.AppName, in Input) Plan {
+	g, ok := v.GitConnection(app)
+	if !ok {
+		return Plan{}
+	}
+	p := &pass{Input: in, v: v, g: g, runs: v.GitRuns(app)}
+	if _, err := v.Connected(app); err != nil && g.Ended.IsZero() { // its app was deleted
+		return Plan{Commands: []state.Command{state.DisconnectGit{App: app}}}
+	}
+	if p.Seen != nil && (p.Seen.Index < g.Changed || !g.Ended.IsZero()) {
+		p.Seen = nil
+	}
+	for _, part := range []func(){p.note, p.followBranch, p.followPulls, p.advance, p.tell, p.tellPulls, p.forget} {
+		if part(); len(p.Commands) > 0 {
+			break
+		}
+	}
+	p.Busy = p.Busy || len(p.Tasks) > 0
+	return p.Plan
+}
+
+// note records the name of the repository, and what is wrong with it.
+func (p *pass) note() {
+	g, seen := p.g, p.Seen
+	if seen == nil {
+		return
+	}
+	was := state.NoteGit{App: g.App, Repository: g.Repository, Problem: g.Problem, Hook: g.Hook, NoHook: g.NoHook}
+	now := was
+	if now.Problem = cmp.Or(seen.Problem, seen.Warning, p.Untold); seen.Problem == "" {
+		now.Repository, now.Hook, now.NoHook = seen.Name, seen.Hook, seen.NoHook
+		if head, asked := seen.Heads[g.Branch]; asked && head.Commit == "" {
+			now.Problem = fmt.Sprintf("%s has no branch %q", seen.Name, g.Branch)
+		}
+	}
+	if now != was {
+		p.do(now)
+	}
+}
+
+// followBranch starts a run for a new head, and for one whose checks have passed at last.
+func (p *pass) followBranch() {
+	if p.Seen == nil {
+		return
+	}
+	g, head := p.g, p.Seen.Heads[p.g.Branch]
+	run := api.GitRun{Target: g.App, Branch: g.Branch, Commit: head.Commit, Title: head.Title, Author: head.Author,
+		Forced: g.Head == ""}
+	last := p.v.LastGitRun(g.App, 0)
+	switch {
+	case head.Commit == "":
+	case head.Commit != g.Head:
+		p.start(run)
+	case last != nil && last.Commit == head.Commit && last.Status == api.RunBlocked:
+		if status, _ := p.checks(last); status == api.RunQueued {
+			run.Forced = last.Forced
+			p.start(run)
+		}
+	}
+}
+
+func (p *pass) start(r api.GitRun) {
+	r.App, r.Status, r.Build = p.g.App, api.RunWaiting, p.IDs.Build()
+	r.Author = Actor(p.g.Host, r.Author)
+	p.do(state.StartGitRun{Run: r, After: new(p.g.Runs)})
+}
+
+// Actor returns the name under which the rack records what an account at a host has caused.
+func Actor(host, account string) string { return host + ":" + cmp.Or(account, "unknown") }
+
+// tell tells the host the status of each commit. Of two runs for one commit, only the later one counts.
+func (p *pass) tell() {
+	type subject struct {
+		commit  string
+		preview bool
+	}
+	later := map[subject]bool{}
+	for _, r := range p.runs {
+		s := subject{r.Commit, r.Pull != 0}
+		if !later[s] && r.Told != r.Status && (r.Ended.IsZero() || p.Now.Sub(r.Ended) < tellFor) {
+			p.task(Status, r.Number)
+		}
+		later[s] = true
+	}
+}
+
+// forget removes a connection that has ended, when nothing is left to do.
+func (p *pass) forget() {
+	if p.g.Ended.IsZero() {
+		return
+	}
+	if !p.Busy && len(p.Tasks) == 0 || p.Now.Sub(p.g.Ended) > farewell {
+		p.do(state.ForgetGit{App: p.g.App})
+	}
+	p.Busy = true
+}
