@@ -244,6 +244,7 @@ func (f *forge) comment(pull int) (text string) {
 
 func TestPreviews(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.machines["n1"].engine.SetIdle(true)
 		f := r.newForge()
 		defer f.stop()
 		first := f.connect(api.GitSettings{})

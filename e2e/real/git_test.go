@@ -135,6 +135,18 @@ func (c clone) push(branch string) {
 	c.git("push", "-qf", c.gitea.URL+"/ann/"+c.name+".git", "HEAD:refs/heads/"+branch)
 }
 
+// begin pushes the first commit, and waits until Gitea has taken it in. Until then, it answers 500 for the branch.
+func (c clone) begin() (commit string) {
+	commit = c.commit("one")
+	c.push("main")
+	c.Await("the first branch", 30*time.Second, func() (string, bool) {
+		var repository struct{ Empty bool }
+		c.call("ann", "GET ", "", &repository)
+		return "", !repository.Empty
+	})
+	return commit
+}
+
 // awaitRun waits until the newest run of a commit for a target has come at least as far as a status.
 func (f *forge) awaitRun(app, target, commit string, status api.GitRunStatus) (run api.GitRun) {
 	f.T.Helper()
@@ -281,8 +293,7 @@ func fromPushToProduction(c clone, step func()) {
 		step()
 		return c.awaitRun(staging, target, commit, api.RunLive)
 	}
-	first := c.commit("one")
-	c.push("main")
+	first := c.begin()
 	for _, app := range []string{staging, production} {
 		c.Must("apps", "create", app)
 		c.Must("env", "set", "SECRET="+app, "-a", app)
@@ -327,13 +338,11 @@ func fromPushToProduction(c clone, step func()) {
 		c.T.Errorf("the repository has %d hooks", len(hooks))
 	}
 	c.Must("git", "disconnect", "-a", staging)
-	c.Must("apps", "delete", production, "--yes")
 }
 
 // throughAFork also renames the repository, and lets a commit wait for a check.
 func throughAFork(c clone) {
-	first := c.commit("one")
-	c.push("main")
+	first := c.begin()
 	c.call("ann", "PATCH ", `{"private": false}`, nil)
 	c.Must("git", "connect", c.gitea.URL+"/ann/open.git", "-a", "open", "--check", "tests")
 	c.Must("previews", "enable", "SECRET=preview", "-a", "open")
@@ -379,8 +388,7 @@ func TestGitMask(t *testing.T) {
     resources: [db]
     scale: {count: 0}
 `)
-	first := c.commit("one")
-	c.push("main")
+	first := c.begin()
 	c.Must("git", "connect", "ann/shop", "-a", "shop")
 	c.awaitRun("shop", "shop", first, api.RunLive)
 	sql := func(app, text string) string {
@@ -411,12 +419,12 @@ func TestBenchPush(t *testing.T) {
 	f.addHost("1h")
 	c := f.newRepository("speed")
 	c.Must("apps", "create", "typed")
+	c.begin()
+	c.Must("git", "connect", "ann/speed", "-a", "speed")
 	var pushed, typed []float64
 	for i := range 6 {
 		commit := c.commit(fmt.Sprint("pushed ", i))
-		if c.push("main"); i == 0 {
-			c.Must("git", "connect", "ann/speed", "-a", "speed")
-		}
+		c.push("main")
 		began := time.Now()
 		c.awaitRun("speed", "speed", commit, api.RunLive)
 		pushed = append(pushed, time.Since(began).Seconds())

@@ -20,6 +20,8 @@ import (
 // byMachines are the commands that only the rack, its agents and its leader give, and PurgeService, which has a
 // transcript of its own.
 var byMachines = []Command{
+	ForgetGit{}, NoteGit{}, MoveGitRun{}, TellGitRun{}, PutPull{}, ForgetPull{}, TellPull{}, FillPreview{}, ReadyPreview{},
+	ApprovePull{}, // also of users; its event names who has approved
 	SetFiring{}, TellChannel{}, NoteDelivery{},
 	NoteArchive{}, MarkArchive{},
 	AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
@@ -124,6 +126,13 @@ func byUsers() []Command {
 		PutFloating{Addr: "192.0.2.50", Pool: "front"},
 		PutDNSName{Name: api.DNSName{Name: "*.rack.test", Pool: "front", TTL: time.Minute}},
 		RemoveAddress{Address: "192.0.2.50"},
+		PutGitHost{Host: GitHost{GitHost: api.GitHost{Name: "h", URL: "https://git.test"}, Sealed: []byte("s")}},
+		ConnectGit{App: "shop", Settings: api.GitSettings{Host: "h", Repository: "acme/shop"}},
+		SetPreviews{App: "shop"},
+		StartGitRun{Run: api.GitRun{App: "shop", Commit: "c"}},
+		DisconnectGit{App: "shop"},
+		PutGitHost{Host: GitHost{GitHost: api.GitHost{Name: "other", URL: "https://git.test"}, Sealed: []byte("s")}},
+		RemoveGitHost{Name: "other"},
 		PutLogDrain{Drain: LogDrain{Name: "logs", URL: "https://logs.test", Sealed: []byte("s")}},
 		RemoveLogDrain{Name: "logs"},
 		PutChannel{Channel: Channel{Channel: api.Channel{ChannelKey: api.ChannelKey{Name: "chat"}, Kind: "slack"}, Sealed: []byte("s")}},
