@@ -104,7 +104,7 @@ func setUpGitea(r *rig.Test, forge *gitea.Server, console string) (joinTeam func
 	forge.Call(gitea.Admin, "POST /orgs/acme/teams", `{"name": "shop", "permission": "read", "units": ["repo.code"]}`, &team)
 	r.Must("apps", "create", "shop")
 	r.Must("apps", "create", "blog")
-	r.In(client.Secret).Must("logins", "provider", forge.URL, "--client-id", client.ID, "--scope", "profile,email,groups")
+	r.In(client.Secret).Must("logins", "provider", "set", forge.URL, "--client-id", client.ID, "--scope", "profile,email,groups")
 	r.Must("logins", "rules", "set", "shop", "--group", "acme:shop", "--role", "deployer", "--app", "shop")
 	return func() { forge.Call(gitea.Admin, fmt.Sprintf("PUT /teams/%d/members/ann", team.ID), "", nil) }
 }

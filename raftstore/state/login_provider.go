@@ -36,7 +36,8 @@ func (v *View) LoginProvider() (*LoginProvider, bool) { return v.login.Get("prov
 
 // NoLoginProvider returns the error for a rack without a provider.
 func NoLoginProvider() *api.Error {
-	return api.Errorf(api.CodeNotFound, "the rack has no login provider; an admin sets one with: slipway logins provider")
+	return api.Errorf(api.CodeNotFound,
+		"the rack has no login provider; an admin sets one with: slipway logins provider set ISSUER")
 }
 
 func (cmd PutLoginProvider) changeLogins(c *change) *api.Error {

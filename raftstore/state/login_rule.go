@@ -184,10 +184,10 @@ func roleRank(role string) int {
 		return 3
 	case api.RoleDeployer:
 		return 2
-	case api.RoleViewer:
-		return 0
+	case api.RoleProposer:
+		return 1
 	}
-	return 1
+	return 0
 }
 
 // grant returns a token with the rights that some rules give; there must be one. A token has one role. It gets the

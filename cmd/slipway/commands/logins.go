@@ -95,13 +95,30 @@ func (s CLI) showLogins(ctx context.Context) error {
 }
 
 func (s CLI) loginProviderCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "provider", Short: "Show, set and remove the OpenID Connect provider", Example: "  slipway logins provider",
+		Long: "Show the provider through which people log in, and who has, as `slipway logins` does.",
+		Run:  func(ctx context.Context, _ []string) error { return s.showLogins(ctx) },
+	})
+	c.AddCommand(s.setLoginProviderCommand(), s.NewCommand(shell.Command{
+		Use: "remove", Short: "Remove the provider", Example: "  slipway logins provider remove",
+		Long: "Remove the provider, and end the logins of all people. Rules for a subject go too.",
+		Run: func(ctx context.Context, _ []string) error {
+			return s.changeLogins(ctx, "Removing the", "removed", "provider",
+				func(rack *client.Client, ctx context.Context, _ string) error { return rack.RemoveLoginProvider(ctx) })
+		},
+	}))
+	return c
+}
+
+func (s CLI) setLoginProviderCommand() *cobra.Command {
 	var p api.LoginProvider
 	c := s.NewCommand(shell.Command{
-		Use: "provider ISSUER", Short: "Set the OpenID Connect provider", Args: shell.Between(1, 1),
+		Use: "set ISSUER", Short: "Set the OpenID Connect provider", Args: shell.Between(1, 1),
 		Long: "Let people log in through an OpenID Connect provider. Register the rack there as a confidential\n" +
 			"client, with the redirect URL CONSOLE/console/login/callback. Its secret is read from standard input.\n" +
 			"Another issuer or client ends the logins of all people.",
-		Example: "  slipway logins provider https://id.example.com --client-id slipway --scope profile,email,groups < secret",
+		Example: "  slipway logins provider set https://id.example.com --client-id slipway --scope email,groups < secret",
 		Run: func(ctx context.Context, args []string) error {
 			if p.Issuer = args[0]; p.ClientID == "" {
 				return shell.Usage("--client-id is missing; the provider shows it where you have registered the rack")
@@ -113,14 +130,6 @@ func (s CLI) loginProviderCommand() *cobra.Command {
 	c.Flags().StringSliceVar(&p.Scopes, "scope", nil, "scopes to ask for beside openid (default: profile,email)")
 	c.Flags().StringVar(&p.GroupsClaim, "groups-claim", "groups", "the claim with the groups; dots lead into objects")
 	c.Flags().StringVar(&p.Console, "console", "", "where browsers reach the console (default: as slipway console does)")
-	c.AddCommand(s.NewCommand(shell.Command{
-		Use: "remove", Short: "Remove the provider", Example: "  slipway logins provider remove",
-		Long: "Remove the provider, and end the logins of all people. Rules for a subject go too.",
-		Run: func(ctx context.Context, _ []string) error {
-			return s.changeLogins(ctx, "Removing the", "removed", "provider",
-				func(rack *client.Client, ctx context.Context, _ string) error { return rack.RemoveLoginProvider(ctx) })
-		},
-	}))
 	return c
 }
 
