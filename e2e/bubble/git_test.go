@@ -221,6 +221,7 @@ func TestGitHostsAllowOnlySomeRepositories(t *testing.T) {
 				t.Errorf("%+v: %v", c, err)
 			}
 		}
+		r.must(r.PutGitHost(r.ctx, api.GitHost{Kind: api.Gitea, URL: "http://127.0.0.1:3000"}, "")) // it keeps its token
 		if _, err := r.PutGitHost(r.ctx, api.GitHost{Kind: api.Gitea, URL: "http://127.0.0.1:3001"}, ""); api.CodeOf(err) != api.CodeInvalid {
 			t.Errorf("the token was kept for another address: %v", err)
 		}

@@ -319,6 +319,15 @@ func fromPushToProduction(c clone, step func()) {
 	c.shows(preview, "three preview")
 	c.awaitComment(1, "web."+preview+".")
 	c.once(preview, proposed)
+	for from, to := range map[string]string{staging: preview, preview: staging} {
+		calls := func(app string) bool {
+			_, code := c.Slipway("exec", "web", "-a", from, "--", "timeout", "3", "wget", "-qO-", "http://web."+app+":3000")
+			return code == 0
+		}
+		if !calls(from) || calls(to) {
+			c.T.Errorf("%s reaches itself: %t, and %s: %t", from, calls(from), to, calls(to))
+		}
+	}
 
 	merged := c.merge(1)
 	step()

@@ -150,7 +150,8 @@ func askApprovePreview(l *call) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := find(g.Pulls, "pull request", l.field("pull"), func(p *api.PreviewInfo) string { return fmt.Sprint(p.Number) })
+	p, err := find(g.Pulls, "pull request", l.field("pull"),
+		func(p *api.PreviewInfo) string { return fmt.Sprint(p.Number) })
 	if err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func (s *Server) fillCopy(
 }
 
 // copyBuild gives an app a build of another one, with the images.
-func (s *Server) copyBuild(ctx context.Context, build *api.Build, app api.AppName, request string) (api.BuildID, error) {
+func (s *Server) copyBuild(ctx context.Context, build *api.Build, app api.AppName, call string) (api.BuildID, error) {
 	archive, w := io.Pipe()
 	defer archive.Close() // ends the writer
 	go func() { w.CloseWithError(s.writeBuild(ctx, build, w)) }()
@@ -91,7 +91,7 @@ func (s *Server) copyBuild(ctx context.Context, build *api.Build, app api.AppNam
 	if err != nil {
 		return "", err
 	}
-	return s.createImported(ctx, app, request, found, images)
+	return s.createImported(ctx, app, call, found, images)
 }
 
 // ExpireApp sets when the rack deletes an app.

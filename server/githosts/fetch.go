@@ -274,15 +274,26 @@ func (g *git) write(ctx context.Context, f Fetch, at time.Time) error {
 			return api.Errorf(api.CodeInvalid, "%.200q: %w", b.name, err)
 		}
 	}
-	for _, b := range all { // on this server, such a link would lead to its files
-		if b.mode == linkMode {
-			if _, err := root.Stat(b.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	return settle(root)
+}
+
+// settle gives directories their mode, whatever the umask of the server is. It refuses a link that leads out, and so to
+// the files of the server.
+func settle(root *os.Root) error {
+	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir():
+			return root.Chmod(name, 0o755)
+		case d.Type() == fs.ModeSymlink:
+			if _, err := root.Stat(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return api.Errorf(api.CodeInvalid,
-					"the link %.200q leads out of the directory of the app; create it in the Dockerfile instead", b.name)
+					"the link %.200q leads out of the directory of the app; create it in the Dockerfile instead", name)
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 const lfsPointer = "version https://git-lfs.github.com/spec/v1\n"

@@ -220,3 +220,14 @@ func TestFetch(t *testing.T) {
 		}
 	}
 }
+
+func FuzzNames(f *testing.F) {
+	f.Add("acme/shop")
+	f.Add("a/../b")
+	f.Fuzz(func(t *testing.T, text string) {
+		RepositoryOf([]byte(text))
+		if (CheckName(text) == nil || CheckBranch(text) == nil) && (!filepath.IsLocal(text) || filepath.Clean(text) != text) {
+			t.Errorf("%q could lead to another path of the API", text)
+		}
+	})
+}

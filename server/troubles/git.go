@@ -26,7 +26,8 @@ func (s *search) git(a *api.App) {
 	case r == nil:
 		return
 	case r.Status == api.RunQueued && r.Message != "" && s.Now.Sub(r.Created) >= gitGrace:
-		t.Summary, t.Since, t.Evidence = fmt.Sprintf("commit %.10s cannot be fetched", r.Commit), r.Created, []string{r.Message}
+		t.Summary = fmt.Sprintf("commit %.10s cannot be fetched", r.Commit)
+		t.Since, t.Evidence = r.Created, []string{r.Message}
 	default:
 		if _, built := s.v.Build(r.Build); built || r.Status != api.RunFailed || !s.recent(a, r.Ended) {
 			return

@@ -38,7 +38,7 @@ func (s CLI) previewsCommand() *cobra.Command {
 				if err != nil {
 					return shell.Usage("%q is not the number of a pull request", args[0])
 				}
-				return s.changeGit(ctx, "Approving the commit for", func(c *client.Client, ctx context.Context, a api.AppName) error {
+				return s.changeGit(ctx, "Approving for", func(c *client.Client, ctx context.Context, a api.AppName) error {
 					return c.ApprovePreview(ctx, a, int(pull), args[1])
 				})
 			},
