@@ -391,7 +391,7 @@ func TestGitMask(t *testing.T) {
 	f := startForge(t, "postgres")
 	f.addHost("1s")
 	c := f.newRepository("shop")
-	c.write("slipway.yml", "resources: {db: {type: postgres}}\n"+pageManifest+`    resources: [db]
+	c.write("slipway.yml", "resources: {db: {type: postgres, options: {version: 15}}}\n"+pageManifest+`    resources: [db]
   tools:
     image: postgres:15
     resources: [db]
