@@ -153,6 +153,9 @@ func cleaning(l Local, now time.Time) (Action, Local, time.Time) {
 
 // memoryKey names what sets the memory of a process in the manifest.
 func memoryKey(want *api.Assignment) string {
+	if want.Kind == api.KindTask {
+		return "the memory of the job"
+	}
 	if want.Spec.Resource != "" {
 		return "the option mem of the resource"
 	}
@@ -163,6 +166,7 @@ func memoryKey(want *api.Assignment) string {
 func exited(want *api.Assignment, l Local) Local {
 	s := &l.Status
 	s.State, s.ExitCode, s.OOM, s.Finished = api.StateExited, l.Exit.Code, l.Exit.OOM, l.Exit.At
+	s.Signalled = want.Kind == api.KindTask && !l.TermAt.IsZero()
 	if s.Health == api.HealthHealthy {
 		s.Health = api.HealthUnknown
 	}

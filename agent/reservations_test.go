@@ -34,7 +34,8 @@ func (noNetworks) Remove(context.Context, api.ProcessID) error { return nil }
 
 type noLogs struct{}
 
-func (noLogs) CloseSystem(api.ProcessID) {}
+func (noLogs) CloseSystem(api.ProcessID)               {}
+func (noLogs) TaskDir(*api.Assignment) (string, error) { return "", nil }
 func (noLogs) Dir(api.ProcessID, api.AppName, api.ServiceName, api.ReleaseID) (string, error) {
 	return "", nil
 }

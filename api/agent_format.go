@@ -16,6 +16,8 @@ const AgentFormat = 12
 // An older agent would ignore what it does not know, and run a process as another user or with another command.
 func (s *ServiceSpec) Needs() int {
 	switch {
+	case s.Batch:
+		return 12
 	case s.OwnEntrypoint, s.WorkDir != "", s.User != "", s.StopSignal != "", s.TTY, len(s.Ulimits)+len(s.Sysctls) > 0,
 		s.RunsChecks(), s.Health.Image, s.Health.Retries != 0:
 		return 12

@@ -143,6 +143,8 @@ type BuildOptions struct {
 	// Upgrades is the resource for whose upgrade the build fetches an image. Such a build has no release. Only the rack
 	// sets it.
 	Upgrades ResourceName `json:"upgrades,omitzero" since:"12"`
+	// Job is the job whose image the build makes. Such a build has no release. Only the rack sets it.
+	Job JobID `json:"job,omitzero" since:"12"`
 }
 
 // Image is one image in the rack's registry.
@@ -179,6 +181,8 @@ type Release struct {
 	Services []ServiceSpec `json:"services,omitempty"`
 	// Timers run at set times while the release is active.
 	Timers []Timer `json:"timers,omitempty" since:"3"`
+	// Jobs can be started while the release is active.
+	Jobs []JobSpec `json:"jobs,omitzero" since:"12"`
 	// Sealed is a ReleaseSecrets as JSON, encrypted with the rack's keyring. EnvNames lists the names of its
 	// variables, sorted, so that they can be shown without decrypting it.
 	Sealed   []byte   `json:"sealed,omitempty"`
@@ -209,8 +213,10 @@ type ReleaseSecrets struct {
 	Resources map[ResourceName]string `json:"resources,omitempty"`
 	// Imports holds the passwords of the databases at AWS that the app takes over.
 	Imports map[ResourceName]string `json:"imports,omitempty"`
-	// Timers holds the commands of the timers.
+	// Timers holds the commands of the timers. For one that starts a job, it holds the parameters as NAME=VALUE.
 	Timers map[TimerName][]string `json:"timers,omitempty"`
+	// Jobs holds the commands of the jobs, and the defaults of their parameters.
+	Jobs map[JobName]JobSecrets `json:"jobs,omitempty"`
 	// Configs holds the contents of the files that services get as configs, by config ID.
 	Configs map[string]string `json:"configs,omitempty"`
 	// Drains holds the targets of the log drains.

@@ -47,8 +47,10 @@ type LogLine struct {
 	Service ServiceName `json:"service"`
 	Process ProcessID   `json:"process"`
 	Release ReleaseID   `json:"release,omitempty"`
-	Stream  string      `json:"stream"` // stdout, stderr, system
-	Text    string      `json:"text"`   // without the newline
+	// Task is the index of the task that the process ran; nil for other processes.
+	Task   *int   `json:"task,omitempty"`
+	Stream string `json:"stream"` // stdout, stderr, system
+	Text   string `json:"text"`   // without the newline
 	// Dropped counts lines lost before this one because the reader was too slow.
 	Dropped int `json:"dropped,omitempty"`
 	// Seq orders the lines of one process.
@@ -106,6 +108,9 @@ type LogQuery struct {
 	Regexp   bool        `json:"regexp,omitempty"`
 	Follow   bool        `json:"follow,omitempty"`
 	Previous bool        `json:"previous,omitempty"` // also processes that have ended
+	// Job selects the tasks of a job, and Task one of them.
+	Job  JobID `json:"job,omitempty"`
+	Task *int  `json:"task,omitempty"`
 	// IgnoreCase makes Filter match both cases of letters.
 	IgnoreCase bool `json:"ignore_case,omitempty"`
 	// Near is how many lines before and after each match are wanted, from the same log.

@@ -15,6 +15,7 @@ const (
 	KindService Kind = "service" // one copy of a service, replaced when it ends
 	KindRun     Kind = "run"     // a one-off, never replaced
 	KindTimer   Kind = "timer"   // one run of a timer, never replaced
+	KindTask    Kind = "task"    // one try of a task of a job; it is removed when it ends
 	KindBuild   Kind = "build"   // an image build
 	KindStandby Kind = "standby" // a standby of a database; it becomes a KindService when it takes over
 	KindPurge   Kind = "purge"   // the removal of a deleted app's volumes; nothing runs
@@ -214,6 +215,8 @@ type RunSpec struct {
 	Timer TimerName `json:"timer,omitempty" since:"3"`
 	Due   time.Time `json:"due,omitzero" since:"3"`
 	Index int       `json:"index,omitempty" since:"3"`
+	// Task is set for a KindTask, whose number is Index.
+	Task *TaskRun `json:"task,omitzero" since:"12"`
 	// Hook is the hook that the process runs, and Deployment the deployment that it belongs to.
 	Hook       Hook         `json:"hook,omitempty" since:"3"`
 	Deployment DeploymentID `json:"deployment,omitempty" since:"3"`
@@ -246,6 +249,8 @@ type ProcessStatus struct {
 	Addr string `json:"addr,omitempty"`
 	// ExitCode is meaningful in StateExited: 0–255, 128+n for signal n.
 	ExitCode int `json:"exit_code,omitempty"`
+	// Signalled means that a task got the stop signal, so that its exit code says nothing about its work.
+	Signalled bool `json:"signalled,omitzero" since:"12"`
 	// OOM means that the kernel killed the process because of its memory limit. PeakMemory is the most memory it used.
 	OOM        bool  `json:"oom,omitempty"`
 	PeakMemory Bytes `json:"peak_memory,omitempty"`

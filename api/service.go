@@ -79,6 +79,8 @@ type ServiceSpec struct {
 	DependsOn []Dependency `json:"depends_on,omitzero" since:"12"`
 	// Once means that it has no copies, and runs to its end in each deployment, see HookOnce.
 	Once bool `json:"once,omitzero" since:"12"`
+	// Batch means that it has no copies, and runs only as the tasks of jobs.
+	Batch bool `json:"batch,omitzero" since:"12"`
 
 	// Aliases are more names under which the services of its app reach it.
 	Aliases []string `json:"aliases,omitzero" since:"12"`

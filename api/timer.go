@@ -15,6 +15,8 @@ type Timer struct {
 	Concurrency string `json:"concurrency,omitzero" since:"3"`
 	// Parallel is how many processes each run has.
 	Parallel int `json:"parallel,omitzero" since:"3"`
+	// Job is the job that each run starts, in place of processes. Service is that of the job.
+	Job JobName `json:"job,omitzero" since:"12"`
 }
 
 // TimerInfo describes a timer and its runs.
@@ -28,4 +30,6 @@ type TimerInfo struct {
 	Note string    `json:"note,omitempty"`
 	// Runs lists its latest processes, newest first.
 	Runs []ProcessInfo `json:"runs,omitempty"`
+	// Jobs lists the latest jobs that it has started, newest first.
+	Jobs []JobInfo `json:"jobs,omitempty"`
 }

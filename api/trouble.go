@@ -22,6 +22,7 @@ const (
 	TroubleGit         TroubleKind = "git"        // its object is the app
 	TroubleDeployment  TroubleKind = "deployment" // its object is the app
 	TroubleTimer       TroubleKind = "timer"
+	TroubleJob         TroubleKind = "job"   // its object is the name of the job
 	TroubleDrain       TroubleKind = "drain" // of log lines
 	TroubleAWS         TroubleKind = "aws"
 	TroublePool        TroubleKind = "pool"
@@ -35,7 +36,7 @@ func TroubleKinds() []TroubleKind {
 	return []TroubleKind{
 		TroubleService, TroubleDatabase, TroubleStandby, TroubleNode, TroubleServer, TroubleBucket, TroubleDisk,
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
-		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit,
+		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
 	}
 }
 

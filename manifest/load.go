@@ -120,14 +120,16 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 	for _, f := range services {
 		m.Services = append(m.Services, l.service(f, m))
 	}
+	l.jobServices(m, root.Get("jobs"))
 	l.sharedVolumes(m, root.Get("volumes"))
 	l.order(m)
 	l.names(m)
 	l.callers(m)
 	l.checkConfigs(m, root.Get("configs"))
+	l.jobs(m, root.Get("jobs"))
 	for _, f := range root.Get("timers").Entries() {
 		l.fillFor(f.Value.Get("service").String(""), f.Value)
-		m.Timers = append(m.Timers, l.timer(f))
+		m.Timers = append(m.Timers, l.timer(f, m))
 	}
 	for _, f := range root.Get("balancers").Entries() {
 		m.Balancers = append(m.Balancers, l.balancer(f))

@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/manifest/internal/grammar"
 	"slipway/manifest/internal/tree"
+	"slipway/manifest/values"
 )
 
 // Manifest is a parsed manifest, with all defaults filled in.
@@ -21,6 +22,7 @@ type Manifest struct {
 	Services    []Service         `json:"services,omitempty"`
 	Resources   []Resource        `json:"resources,omitempty"`
 	Timers      []Timer           `json:"timers,omitempty"`
+	Jobs        []Job             `json:"jobs,omitempty"`
 	Alerts      []api.Alert       `json:"alerts,omitempty"`
 	Balancers   []Balancer        `json:"balancers,omitempty"`
 	Configs     []Config          `json:"configs,omitempty"`
@@ -109,7 +111,7 @@ func (m *Manifest) Schedules() (out []api.Timer) {
 	for _, t := range m.Timers {
 		out = append(out, api.Timer{
 			Name: t.Name, Service: t.Service, Schedule: t.Schedule, Timezone: t.Timezone,
-			Concurrency: t.Concurrency, Parallel: t.Parallel,
+			Concurrency: t.Concurrency, Parallel: t.Parallel, Job: t.Job,
 		})
 	}
 	return out
@@ -151,6 +153,9 @@ func (m *Manifest) Secrets(env map[string]string) api.ReleaseSecrets {
 			secrets.Timers = map[api.TimerName][]string{}
 		}
 		secrets.Timers[t.Name] = slices.Clone(t.Command)
+	}
+	for i := range m.Jobs {
+		secrets.Jobs = values.With(secrets.Jobs, m.Jobs[i].Spec.Name, m.Jobs[i].Secrets)
 	}
 	return secrets
 }

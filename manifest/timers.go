@@ -27,11 +27,13 @@ type Timer struct {
 	Concurrency string `json:"concurrency"`
 	// Parallel is the number of processes that each run starts.
 	Parallel int `json:"parallel"`
+	// Job is the job that each run starts; "" if it runs Command. With one, Command has the parameters as NAME=VALUE.
+	Job api.JobName `json:"job,omitempty"`
 
 	node *tree.Node
 }
 
-func (l *loader) timer(f tree.Field) Timer {
+func (l *loader) timer(f tree.Field, m *Manifest) Timer {
 	l.checkName("timer", f)
 	n := f.Value
 	t := Timer{
@@ -44,10 +46,15 @@ func (l *loader) timer(f tree.Field) Timer {
 		Parallel:    n.Get("parallelCount").Number(1),
 		node:        n,
 	}
-	if len(t.Command) == 0 {
+	if t.Job = api.JobName(n.Get("job").String("")); t.Job != "" {
+		l.timedJob(m, &t)
+	} else if given := n.Get("parameters"); given != nil {
+		l.Problem(given, "timer %s has parameters, but starts no job", tree.Short(f.Name)).Hint("add job:")
+	}
+	if len(t.Command) == 0 && t.Job == "" {
 		l.Problem(n, "timer %s has no command", tree.Short(f.Name)).Hint("add command:")
 	}
-	if t.Service == "" {
+	if t.Service == "" && t.Job == "" {
 		l.Problem(n, "timer %s has no service", tree.Short(f.Name)).Hint("add service: with the name of one of services")
 	}
 	if n.Get("schedule") == nil {

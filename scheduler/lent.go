@@ -25,7 +25,7 @@ func (r *run) lentNode(k api.ServiceKey, spec *api.ServiceSpec) api.NodeID {
 func borrowers(s State, k api.ServiceKey) []*api.Process {
 	var all []*api.Process
 	for p := range s.ProcessesOf(k) {
-		if p.Kind == api.KindRun || p.Kind == api.KindTimer {
+		if p.Kind == api.KindRun || p.Kind == api.KindTimer || isTask(p) {
 			all = append(all, p)
 		}
 	}

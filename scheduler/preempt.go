@@ -47,13 +47,19 @@ func (c cost) compare(o cost) int {
 func (r *run) makeRoom(nodes *search, missing int, waiting *reasons) int {
 	mine := nodes.q.priority
 	missing = r.awaitRoom(nodes, missing, waiting)
-	if missing == 0 || mine < preemptGap {
+	if missing == 0 || mine <= 0 {
 		return missing
 	}
 	var ways []eviction
+	cheap := 0
 	for _, i := range nodes.fullNodes() {
 		if e, ok := r.evict(nodes, i, mine); ok {
-			ways = append(ways, e)
+			if ways = append(ways, e); e.cost.priority == 0 {
+				cheap++
+			}
+		}
+		if cheap >= missing+enoughWays {
+			break
 		}
 	}
 	for ; missing > 0 && len(ways) > 0; missing-- {
@@ -81,6 +87,9 @@ func (r *run) makeRoom(nodes *search, missing int, waiting *reasons) int {
 // awaitRoom reserves room that is still held by processes of any service that are about to end.
 func (r *run) awaitRoom(nodes *search, missing int, waiting *reasons) int {
 	for _, i := range nodes.fullNodes() {
+		if missing == 0 {
+			break
+		}
 		for missing > 0 && r.fitsWithout(nodes, i, r.ending(i)) {
 			r.promise(nodes, i, waiting)
 			missing--
@@ -98,6 +107,10 @@ func (r *run) promise(nodes *search, i int32, waiting *reasons) {
 	r.cluster.take(i, nodes.sh, nil) // or services with a lower priority would take the free part
 	nodes.dirty = append(nodes.dirty, i)
 	nodes.addCopies(i, 1)
+	if slices.ContainsFunc(r.ending(i), isTask) {
+		waiting.hold(1, "%s on node %s", api.TasksGiveWay, nodes.c.ids[i])
+		return
+	}
 	waiting.hold(1, "room is being made on node %s", nodes.c.ids[i])
 }
 
@@ -166,20 +179,24 @@ func (r *run) evict(nodes *search, i int32, mine int) (eviction, bool) {
 	fits := func(set []*api.Process) bool {
 		return r.fitsWithout(nodes, i, append(slices.Clone(ending), set...))
 	}
-	if len(victims) <= exactMost {
+	if len(victims) <= exactMost && !slices.ContainsFunc(victims, isTask) {
 		return exact(i, victims, priority, fits)
 	}
 	return greedy(i, victims, priority, fits), true
 }
 
 // evictable returns the copies on a node that a service with priority mine can evict, lowest priority first, with their
-// priorities. One-offs and builds are never evicted, because they would lose their work. Nor are singletons, agents
-// and copies with data on the node, because they could not run elsewhere. Outside its team, a service has no higher
+// priorities. Tasks give way to all. One-offs and builds are never evicted, because they would lose their work.
+// Nor are singletons, agents and copies with data on the node, because they could not run elsewhere. Outside its team, a service has no higher
 // priority than the quota allows now.
 func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, map[api.ProcessID]int) {
 	var out []*api.Process
 	priority, team := map[api.ProcessID]int{}, r.state.TeamOf(me.App)
 	for p := range r.state.ProcessesOn(r.cluster.ids[i]) {
+		if isTask(p) && p.Desired == api.DesiredRun && !r.victims[p.ID] {
+			priority[p.ID] = taskPriority
+			out = append(out, p)
+		}
 		if p.Kind != api.KindService || p.Desired != api.DesiredRun || r.victims[p.ID] || p.Key() == me {
 			continue
 		}

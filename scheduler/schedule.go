@@ -274,7 +274,8 @@ func (r *run) pending(p *api.Process) {
 		i, grant, ok = nodes.nextBesideData(home)
 	}
 	if !ok {
-		r.plan.Pending[p.ID] = nodes.why().causes()
+		why := nodes.why().causes()
+		r.plan.Pending[p.ID] = cmp.Or(r.displace(nodes), why)
 		return
 	}
 	node := r.cluster.ids[i]

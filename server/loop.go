@@ -33,7 +33,8 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 func (d *Decider) allSteps() []step {
 	return []step{d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
 		backups.Step, backups.Volumes,
-		ingress.Step, edge.Float, d.schedule, rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
+		ingress.Step, edge.Float, d.schedule, d.runJobs,
+		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }
 
 // batchMax is how many commands are proposed before the loop waits for their results. It limits how far the log can be
@@ -128,6 +129,7 @@ func (l *loop) next(ctx context.Context, updates <-chan raftstore.Update, due <-
 	if any {
 		at = steps.Sooner(at, l.now().Add(timerWaitMax))
 	}
+	at = steps.Sooner(at, l.decider.jobsDue)
 	if at = steps.Sooner(at, steps.Sooner(l.decider.livenessDue, l.decider.canaryDue)); len(l.decider.left) > 0 {
 		at = l.now()
 	}
@@ -248,7 +250,7 @@ func (d *Decider) Decide(v *state.View, ch state.Changes, in steps.Input) (entri
 	if len(d.left) > 0 {
 		wake = in.Now
 	}
-	wake = steps.Sooner(wake, steps.Sooner(d.livenessDue, d.canaryDue))
+	wake = steps.Sooner(steps.Sooner(wake, d.jobsDue), steps.Sooner(d.livenessDue, d.canaryDue))
 	if at, any := v.NextTimer(); any && at.After(in.Now) { // a timer that is due now changes the state
 		wake = steps.Sooner(wake, at)
 	}

@@ -13,6 +13,7 @@ import (
 	"slipway/scheduler"
 	"slipway/server/steps"
 	"slipway/server/steps/ingress"
+	"slipway/server/steps/jobs"
 )
 
 // planMax limits the placements in one command, to keep Raft entries small.
@@ -33,6 +34,7 @@ type Decider struct {
 	left        []api.ServiceKey
 	livenessDue time.Time // zero for never
 	canaryDue   time.Time // the same for canaries
+	jobsDue     time.Time // and for jobs
 	most        int       // copies that a pass places and stops; 0 means moveMax
 }
 
@@ -41,7 +43,7 @@ type Decider struct {
 func (d *Decider) schedule(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	d.catchUp(v, ch)
 	keys, pending := d.affected(v, ch), slices.Collect(v.Pending())
-	if len(keys)+len(pending) == 0 {
+	if len(keys)+len(pending) == 0 && !jobs.Any(v) {
 		return nil, time.Time{}
 	}
 	plan, wake := d.cluster.Schedule(v, keys, pending, scheduler.Input{
@@ -77,6 +79,15 @@ func (d *Decider) schedule(v *state.View, ch state.Changes, in steps.Input) (cmd
 	return cmds, wake
 }
 
+// runJobs is the step for jobs. It follows schedule, so that tasks get the room that is left. It keeps its next wake-up
+// itself, in d.jobsDue.
+func (d *Decider) runJobs(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, _ time.Time) {
+	if cmds, d.jobsDue = jobs.Step(v, ch, in); jobs.Any(v) && len(d.left) == 0 {
+		cmds = append(cmds, jobs.Place(v, d.cluster, ch, in)...)
+	}
+	return cmds, time.Time{}
+}
+
 // catchUp updates the scheduler's model with the nodes that changed.
 func (d *Decider) catchUp(v *state.View, ch state.Changes) {
 	if d.cluster == nil || ch.All {
@@ -107,7 +118,7 @@ func (d *Decider) affected(v *state.View, ch state.Changes) []api.ServiceKey {
 	if keys == nil {
 		keys = map[api.ServiceKey]bool{}
 	}
-	if len(ch.Nodes)+len(ch.Assigned) > 0 {
+	if len(ch.Nodes)+len(ch.Assigned) > 0 || jobs.Any(v) { // or tasks would take the room that is kept for them
 		for s := range v.WaitingServices() {
 			keys[s.Key] = true
 		}

@@ -35,6 +35,7 @@ type Networks interface {
 
 // Logs has the log directories of processes.
 type Logs interface {
+	TaskDir(a *api.Assignment) (string, error)
 	// Dir returns the directory for the log of a process, and creates it if necessary.
 	Dir(id api.ProcessID, app api.AppName, service api.ServiceName, release api.ReleaseID) (string, error)
 }
@@ -137,7 +138,7 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 
 // spec returns the container spec for an assignment.
 func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, error) {
-	log, err := c.Logs.Dir(a.Process, a.App, a.Service, a.Release)
+	log, err := c.logDir(a)
 	if err != nil {
 		return runtime.Spec{}, err
 	}
@@ -168,6 +169,14 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 		err = c.mountConfigs(ctx, a, &s)
 	}
 	return s, err
+}
+
+// logDir creates the log directory of a process.
+func (c *Engine) logDir(a *api.Assignment) (string, error) {
+	if a.Kind == api.KindTask {
+		return c.Logs.TaskDir(a)
+	}
+	return c.Logs.Dir(a.Process, a.App, a.Service, a.Release)
 }
 
 // mounts creates the directories of a process. A one-off gets no path of the host, and no volume of a resource.

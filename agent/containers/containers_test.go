@@ -52,6 +52,8 @@ func (noNetworks) Remove(context.Context, api.ProcessID) error { return nil }
 
 type noLogs struct{}
 
+func (noLogs) TaskDir(*api.Assignment) (string, error) { return "", nil }
+
 func (noLogs) Dir(api.ProcessID, api.AppName, api.ServiceName, api.ReleaseID) (string, error) {
 	return "", nil
 }

@@ -147,7 +147,7 @@ func (s *source) advance(ctx context.Context, q *api.LogQuery) error {
 func (s *source) line(e *logfmt.Entry) api.LogLine {
 	l := api.LogLine{
 		At: e.Time, App: s.process.App, Service: s.process.Service, Process: s.process.ID,
-		Release: s.process.Release, Stream: e.Stream.String(), Text: string(e.Text), Seq: e.Seq,
+		Release: s.process.Release, Stream: e.Stream.String(), Text: string(e.Text), Seq: e.Seq, Task: s.process.Task,
 	}
 	switch {
 	case e.Stream == logfmt.Dropped:

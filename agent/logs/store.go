@@ -48,6 +48,9 @@ type process struct {
 	App     api.AppName     `json:"app"`
 	Service api.ServiceName `json:"service"`
 	Release api.ReleaseID   `json:"release,omitempty"`
+	// Job and Task are set for a task.
+	Job  api.JobID `json:"job,omitempty"`
+	Task *int      `json:"task,omitempty"`
 }
 
 // Open opens the log store in the directory root.
@@ -73,11 +76,22 @@ func (s *Store) Close() {
 func (s *Store) Dir(
 	id api.ProcessID, app api.AppName, service api.ServiceName, release api.ReleaseID,
 ) (string, error) {
+	return s.create(process{ID: id, App: app, Service: service, Release: release})
+}
+
+// TaskDir is Dir for a task, whose lines are found by its job when no server knows the process any more.
+func (s *Store) TaskDir(a *api.Assignment) (string, error) {
+	return s.create(process{ID: a.Process, App: a.App, Service: a.Service, Release: a.Release, Job: a.Run.Task.Job,
+		Task: &a.Run.Index})
+}
+
+func (s *Store) create(of process) (string, error) {
+	id, app := of.ID, of.App
 	dir := filepath.Join(s.root, string(id))
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return "", fmt.Errorf("log of process %s: %w", id, err)
 	}
-	doc, err := json.Marshal(process{ID: id, App: app, Service: service, Release: release})
+	doc, err := json.Marshal(of)
 	if err != nil {
 		return "", fmt.Errorf("log of process %s: %w", id, err)
 	}
@@ -238,6 +252,9 @@ func (s *Store) matching(q api.LogQuery) ([]process, error) {
 		p, ok := s.describe(e.Name())
 		if !ok {
 			continue // it is being created or deleted
+		}
+		if q.Job != "" && p.Job != q.Job || q.Task != nil && (p.Task == nil || *p.Task != *q.Task) {
+			continue
 		}
 		if p.App == q.App && (q.Service == "" || p.Service == q.Service) && (q.Release == "" || p.Release == q.Release) {
 			out = append(out, p)

@@ -108,6 +108,7 @@ func (c *change) deleteApp(cmd DeleteApp) *api.Error {
 	for _, t := range slices.Collect(c.Timers(a.Name)) {
 		c.eraseTimer(t)
 	}
+	c.stopJobs("the app was deleted", func(j *Job) bool { return j.App == a.Name })
 	c.settleApp(a.Name)
 	c.event("app.deleted", a.Name, string(a.Name), "")
 	return nil

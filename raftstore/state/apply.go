@@ -176,6 +176,8 @@ func (c *change) apply(cmd Command) *api.Error {
 		return c.setTimer(cmd)
 	case RunTimer:
 		return c.runTimer(cmd)
+	case jobCommand:
+		return cmd.changeJobs(c)
 	}
 	return c.applyToRack(cmd)
 }

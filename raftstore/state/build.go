@@ -124,7 +124,7 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 	}
 	b.Ended, b.Images, b.Failure = c.at, cmd.Images, cmd.Failure
 	b.Status = api.BuildFailed
-	if b.Options.Upgrades != "" && cmd.Failure == "" {
+	if (b.Options.Upgrades != "" || b.Options.Job != "") && cmd.Failure == "" {
 		b.Status = api.BuildComplete
 	}
 	if cmd.Release != nil {

@@ -20,6 +20,7 @@ func (v *View) Check() []string {
 	c.nodes()
 	c.apps()
 	c.hosts()
+	c.jobs()
 	return c.broken
 }
 

@@ -76,6 +76,7 @@ func Later() map[uint32][]Command {
 			BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{},
 			SetRecoveryKey{}, BeginLife{}, NoteBucket{}, BeginComeback{}, NoteComeback{},
 			ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{},
+			CreateJob{}, StopJob{}, RetryJob{}, NoteJobs{}, DropJobs{}, StartTasks{}, PutQueue{}, RemoveQueue{},
 			AddDomains{}, RemoveDomains{}, PublishConsole{},
 			PutLoginProvider{}, RemoveLoginProvider{}, PutLoginRule{}, RemoveLoginRule{},
 			LogInPerson{}, RenewPerson{}, RemovePerson{}, AdmitPerson{}, LogInJob{}, SweepLogins{},

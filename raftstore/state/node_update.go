@@ -106,6 +106,7 @@ func (c *change) updateNode(cmd UpdateNode) *api.Error {
 	old, _ := c.Node(n.ID)
 	c.saveNode(c.marked(n))
 	if old.Draining != n.Draining {
+		c.drainTasks(&n)
 		for p := range c.ProcessesOn(n.ID) {
 			c.changes.MarkService(p.Key()) // the rollout has other copies to replace
 		}

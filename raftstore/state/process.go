@@ -166,6 +166,9 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	case p.Observed.Health != status.Health:
 		c.event("process."+string(status.Health), p.App, string(p.ID), status.Message)
 	}
+	if next.Kind == api.KindTask && !next.Live() {
+		c.endTask(&next)
+	}
 }
 
 // lose marks the live processes of a node as lost, because the node cannot report them any more.
@@ -177,6 +180,7 @@ func (c *change) lose(node api.NodeID, reason string) {
 		}
 	}
 	for _, p := range lost {
+		p, _ = c.Process(p.ID) // the end of a task may have stopped the others of its job
 		status := p.Observed
 		status.State, status.Finished, status.Message = api.StateLost, c.at, reason
 		c.observe(p, status)

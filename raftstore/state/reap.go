@@ -62,7 +62,7 @@ func (c *change) releaseInUse(r *api.Release) bool {
 	if !ok {
 		return false
 	}
-	if a.Release == r.ID {
+	if a.Release == r.ID || c.JobNeeds(r.ID, "") {
 		return true
 	}
 	if d, ok := c.Deployment(a.Deployment); ok && (d.Release == r.ID || d.Previous == r.ID) {
@@ -83,7 +83,7 @@ func (c *change) buildInUse(b *api.Build) bool {
 			return true
 		}
 	}
-	return c.needsBuild(b)
+	return c.needsBuild(b) || c.JobNeeds("", b.ID)
 }
 
 // removeApp removes a deleted app and all its records, once none of its processes is live.
@@ -125,6 +125,9 @@ func (c *change) removeApp(name api.AppName) {
 		c.eraseDomain(d)
 	}
 	c.eraseProposals(name)
+	for _, j := range slices.Collect(c.Jobs(name)) {
+		c.eraseJob(j)
+	}
 	c.eraseAlerts(name)
 	c.eraseApp(name)
 	c.event("app.removed", name, string(name), "")

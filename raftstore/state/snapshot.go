@@ -105,6 +105,8 @@ func (c *change) stored() []stored {
 		plain(c, "firing", &c.firing),
 		plain(c, "request", &c.requests),
 		indexed("timer", c.timers, c.saveTimer),
+		indexed("job", c.jobs, c.saveJob),
+		plain(c, "queue", &c.queues),
 		indexed("backup", c.backups, c.saveBackup),
 		plain(c, "backup_store", &c.backupStore),
 		plain(c, "recovery", &c.recovery),

@@ -121,6 +121,9 @@ func askedFor(p *api.Process) bool {
 
 // ReservedByProcess returns what a one-off, or a process like it, counts towards a quota.
 func (v *View) ReservedByProcess(p *api.Process) api.Reserved {
+	if j, ok := v.Job(p.Job()); ok {
+		return j.Reserves()
+	}
 	spec, _ := v.Spec(p.Release, p.Service)
 	return copiesOf(spec, p.Ask, 1)
 }

@@ -45,6 +45,8 @@ type RunTimer struct {
 	Replace bool `json:",omitempty"`
 	// Asked means that a user wants a run now. The times of the timer do not change.
 	Asked bool `json:",omitempty"`
+	// Job is the ID for the job of a timer that starts one.
+	Job api.JobID `json:",omitzero" since:"12"`
 }
 
 // Type names of the commands in the log.
@@ -83,7 +85,7 @@ const runMax = 24 * time.Hour
 // TimerProcesses returns the processes for a run of a timer of the active release. due is zero if a user starts it.
 func (v *View) TimerProcesses(a *api.App, t *api.Timer, due time.Time, cause string, ids *api.IDs) (out []api.Process) {
 	spec, ok := v.Spec(a.Release, t.Service)
-	if !ok {
+	if !ok || t.Job != "" {
 		return nil
 	}
 	for i := range max(1, t.Parallel) {
@@ -230,6 +232,13 @@ func (c *change) runTimer(cmd RunTimer) *api.Error {
 	if why := c.runLacks(a.Name, cmd.Processes); why != "" && !cmd.Asked {
 		cmd.Processes, cmd.Note = nil, why
 	}
+	if cmd.Job != "" {
+		if err := c.startTimedJob(cmd); err != nil && cmd.Asked {
+			return err
+		} else if err != nil {
+			cmd.Note = err.Message
+		}
+	}
 	next := *t
 	if next.Next = cmd.Next; cmd.Next.IsZero() {
 		next.Next = Never
@@ -251,7 +260,7 @@ func (c *change) runTimer(cmd RunTimer) *api.Error {
 	switch {
 	case cmd.Note != "":
 		c.event("timer.skipped", a.Name, string(t.Name), cmd.Note)
-	case len(cmd.Processes) > 0:
+	case len(cmd.Processes) > 0 || cmd.Job != "":
 		c.event("timer.started", a.Name, string(t.Name), "")
 	}
 	return nil

@@ -67,6 +67,8 @@ type View struct {
 	firing       table.Table[*Firing]      // by app/alert
 	requests     table.Table[*Outcome]
 	timers       table.Table[*Timer]
+	jobs         table.Table[*Job]
+	queues       table.Table[*api.Queue]
 	backups      table.Table[*api.Backup]       // by app/resource/id
 	backupStore  table.Table[*BackupStore]      // one or none
 	recovery     table.Table[*Recovery]         // one or none
@@ -100,6 +102,10 @@ type View struct {
 	tokenByHash   table.Table[string]          // hash
 	subnets       table.Table[string]          // by subnet
 	timersDue     table.Table[string]          // not suspended, by due time
+	jobsOf        table.Table[string]          // app NUL inverted time, id
+	jobsOpen      table.Table[string]          // time, id
+	jobsAfter     table.Table[string]          // the job that it waits for, id
+	jobKeys       table.Table[string]          // app/key
 	backupsOpen   table.Table[string]          // being made or tried again
 	restoresOpen  table.Table[string]          // volumes
 	volumesBusy   table.Table[string]          // whose files are being backed up, restored or moved

@@ -227,7 +227,7 @@ func (w *question) apply(plan api.Plan) []api.NodeID {
 		}
 		w.o.end(p, api.StateExited, api.DesiredStop, s.Reason)
 		touched = append(touched, p.Node)
-		if strings.HasPrefix(s.Reason, scheduler.MakesRoom) {
+		if strings.HasPrefix(s.Reason, scheduler.MakesRoom) && p.Kind == api.KindService {
 			w.keys[p.Key()] = true
 			w.result(p.Key()).Preempted++
 		}

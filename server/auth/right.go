@@ -232,6 +232,15 @@ func runRules() map[string]rule {
 		control + "SetTimer":   deploy,
 		control + "RunTimer":   deploy,
 
+		control + "ListJobs":    read,
+		control + "GetJob":      read,
+		control + "RunJob":      deploy,
+		control + "CancelJob":   deploy,
+		control + "RetryJob":    deploy,
+		control + "ListQueues":  read,
+		control + "PutQueue":    admin,
+		control + "RemoveQueue": admin,
+
 		control + "ListProcesses": {right: RightRead, allApps: true},
 		control + "GetProcess":    read,
 		control + "StopProcess":   deploy,

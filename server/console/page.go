@@ -167,7 +167,7 @@ type entry struct{ Tab, Label string }
 var (
 	tabs = []entry{{"deployments", "Deployments"}, {"builds", "Builds"}, {"releases", "Releases"}, {"logs", "Logs"},
 		{"variables", "Variables"}, {"domains", "Domains"}, {"data", "Data"}, {"timers", "Timers"}, {"events", "Events"},
-		{"git", "Git"}, {"proposals", "Proposals"}, {"why", "Why"}, {"settings", "Settings"}}
+		{"jobs", "Jobs"}, {"git", "Git"}, {"proposals", "Proposals"}, {"why", "Why"}, {"settings", "Settings"}}
 	rackPages = []entry{{"events", "Events"}, {"nodes", "Nodes"}, {"pools", "Pools"}, {"risks", "Risks"},
 		{"teams", "Teams"}}
 	adminPages = []entry{{"certificates", "Certificates"}, {"drains", "Log drains"}, {"tokens", "Tokens"}}

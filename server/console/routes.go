@@ -42,6 +42,7 @@ func views() map[string]view {
 		"apps/{app}/data":                      showData,
 		"apps/{app}/timers":                    showTimers,
 		"apps/{app}/git":                       showGit,
+		"apps/{app}/jobs":                      showJobs,
 		"apps/{app}/logs":                      showLogs,
 		"apps/{app}/why":                       showWhy,
 		"apps/{app}/events":                    showEvents,
@@ -119,6 +120,8 @@ func actions() map[string]action {
 		"apps/{app}/timers/run":     deployer(askRunTimer),
 		"apps/{app}/timers/suspend": deployer(askSuspendTimer(true)),
 		"apps/{app}/timers/resume":  deployer(askSuspendTimer(false)),
+		"apps/{app}/jobs/cancel":    deployer(askCancelJob),
+		"apps/{app}/jobs/retry":     deployer(askRetryJob),
 
 		"apps/{app}/pause":  deployer(askPause),
 		"apps/{app}/resume": deployer(askResume),

@@ -74,6 +74,8 @@ func (t troubleRow) Link() string {
 		}
 	case api.TroubleTimer:
 		return app + "/timers"
+	case api.TroubleJob:
+		return app + "/jobs"
 	case api.TroubleCertificate:
 		if t.App != "" {
 			return app + "/domains"

@@ -65,6 +65,16 @@ func (s *Server) rackLogs(stream sessionStream, q api.LogQuery) error {
 
 func (s *Server) sendLogs(stream sessionStream, v *state.View, q api.LogQuery) error {
 	ctx, send := stream.Context(), linesToClient(stream)
+	if q.Follow && q.Job != "" {
+		err := s.followLogs(ctx, logFollow{query: q, send: send, ended: func(v *state.View) bool {
+			j, ok := v.Job(q.Job)
+			return !ok || j.Status.Ended()
+		}})
+		if err != nil {
+			return err
+		}
+		return stream.Send(exitFrame(0))
+	}
 	if q.Follow {
 		return s.followLogs(ctx, logFollow{query: q, send: send})
 	}

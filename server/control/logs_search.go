@@ -41,6 +41,13 @@ func checkLogQuery(v *state.View, a *api.App, q *api.LogQuery) error {
 			q.Follow = false // it is gone, and only its lines are left
 		}
 	}
+	if q.Job != "" {
+		j, err := findJob(v, a, string(q.Job))
+		if err != nil {
+			return err
+		}
+		q.Job = j.ID
+	}
 	if q.Service != "" {
 		if _, _, err := findService(v, a, string(q.Service)); err != nil && !hadService(v, a.Name, string(q.Service)) {
 			return err
@@ -76,6 +83,9 @@ func logNodes(v *state.View, q api.LogQuery, now time.Time) (all, live []api.Nod
 		all = Machines(v)
 		return all, all
 	}
+	if j, ok := v.Job(q.Job); ok {
+		return jobNodes(v, j)
+	}
 	for p := range v.ProcessesOfApp(q.App) {
 		if p.Node != "" && (q.Service == "" || q.Service == p.Service) && (q.Process == "" || q.Process == p.ID) {
 			seen[p.Node] = true
@@ -96,6 +106,21 @@ func logNodes(v *state.View, q api.LogQuery, now time.Time) (all, live []api.Nod
 		seen[n.ID] = true
 	}
 	return slices.Sorted(maps.Keys(seen)), live
+}
+
+// jobNodes is logNodes for a job. No record says where its tasks ran. Agents that are too old for tasks would send
+// the lines of all processes.
+func jobNodes(v *state.View, j *state.Job) (all, live []api.NodeID) {
+	for p := range v.TasksOf(j) {
+		live = append(live, p.Node)
+	}
+	for n := range v.Nodes() {
+		if n.Understands(&j.Runs) && n.Pool == j.Runs.PoolName() {
+			all = append(all, n.ID)
+		}
+	}
+	slices.Sort(live)
+	return all, slices.Compact(live)
 }
 
 // logsRequests reports whether routers log the requests for the services of a query. Any node may get some.

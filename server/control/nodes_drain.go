@@ -110,6 +110,12 @@ func (d *drainPlanner) move(p *api.Process) api.DrainMove {
 	case p.Desired != api.DesiredRun:
 		m.Reason = "it is already stopping"
 		return m
+	case p.Kind == api.KindTask:
+		m.Reason = "it is a task: it may end by itself, or stops after the drain time of its job and runs again"
+		if j, ok := d.View.Job(p.Job()); ok && j.Spec.AtMostOnce {
+			m.Reason = "it is a task that cannot run again: the drain waits until it ends by itself"
+		}
+		return m
 	case p.Kind == api.KindStandby:
 		m.Reason = "it is a standby: it stops when another node has one, or at once if none has room"
 		return m

@@ -290,6 +290,8 @@ func (s *Server) commands(ctx context.Context, v *state.View) func(*api.Process)
 			return fmt.Sprintf("build %s", p.Build)
 		case api.KindStandby:
 			return "standby"
+		case api.KindTask:
+			return fmt.Sprintf("task %d of job %s", p.Run.Index, p.Job())
 		case api.KindTimer:
 			return "timer " + string(p.Run.Timer)
 		case api.KindRun:

@@ -48,6 +48,10 @@ func (r *release) setBuild(v *state.View, a *api.App, id string) error {
 		return api.Errorf(api.CodeConflict, "build %s is %s; a release needs a complete one, see: slipway builds -a %s", b.ID,
 			b.Status, a.Name)
 	}
+	if b.Options.Job != "" {
+		return api.Errorf(api.CodeConflict, "build %s has only the image of job %s; see: slipway builds -a %s", b.ID,
+			b.Options.Job, a.Name)
+	}
 	if b.Options.Upgrades != "" {
 		return api.Errorf(api.CodeConflict, "build %s has only an image of resource %s; see: slipway builds -a %s", b.ID,
 			b.Options.Upgrades, a.Name)
@@ -107,7 +111,7 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 		if s.cfg.Store.View().Format() >= timersFormat {
 			out.Timers = m.Schedules()
 		}
-		out.Logs, out.Alerts = s.logPolicy(m.Logs), m.Alerts
+		out.Logs, out.Alerts, out.Jobs = s.logPolicy(m.Logs), m.Alerts, m.JobSpecs()
 		out.Drains, secrets.Drains = s.drains(r.app, m)
 		secrets.Resources, out.Managed = passwords, m.Managed()
 		if r.moves != "" {

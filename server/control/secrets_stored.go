@@ -19,6 +19,8 @@ type storedSecrets struct {
 	Resources map[api.ResourceName]string `json:"resources,omitempty"`
 	// Timers is the same as in api.ReleaseSecrets.
 	Timers map[api.TimerName][]string `json:"timers,omitempty"`
+	// Jobs is the same as in api.ReleaseSecrets.
+	Jobs map[api.JobName]api.JobSecrets `json:"jobs,omitempty"`
 	// Configs is the same as in api.ReleaseSecrets.
 	Configs map[string]string `json:"configs,omitempty"`
 	// These are the same as in api.ReleaseSecrets, too.
@@ -40,7 +42,7 @@ type storedService struct {
 // share removes from services what is the same in the app's environment.
 func share(secrets api.ReleaseSecrets) storedSecrets {
 	out := storedSecrets{
-		Env: secrets.Env, Resources: secrets.Resources, Timers: secrets.Timers, Configs: secrets.Configs,
+		Env: secrets.Env, Resources: secrets.Resources, Timers: secrets.Timers, Jobs: secrets.Jobs, Configs: secrets.Configs,
 		Drains: secrets.Drains, Generated: secrets.Generated, Logins: secrets.Logins, Placeholders: secrets.Placeholders,
 		Imports: secrets.Imports, Services: make(map[api.ServiceName]storedService, len(secrets.Services)),
 	}
@@ -68,7 +70,7 @@ func share(secrets api.ReleaseSecrets) storedSecrets {
 // whole restores the values of every service.
 func (s storedSecrets) whole() api.ReleaseSecrets {
 	out := api.ReleaseSecrets{
-		Env: s.Env, Resources: s.Resources, Timers: s.Timers, Configs: s.Configs,
+		Env: s.Env, Resources: s.Resources, Timers: s.Timers, Jobs: s.Jobs, Configs: s.Configs,
 		Drains: s.Drains, Generated: s.Generated, Logins: s.Logins, Placeholders: s.Placeholders,
 		Imports: s.Imports, Services: make(map[api.ServiceName]api.ServiceSecrets, len(s.Services)),
 	}

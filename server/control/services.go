@@ -134,6 +134,9 @@ func newOverride(spec *api.ServiceSpec, r *pb.ScaleRequest) (*api.ScaleOverride,
 		if spec.Agent {
 			return nil, api.Errorf(api.CodeInvalid, "service %q runs once on every node; its count cannot be set", spec.Name)
 		}
+		if spec.Batch && count > 0 {
+			return nil, api.Errorf(api.CodeInvalid, "%q is a job; start it with: slipway jobs run %s", spec.Name, spec.Name)
+		}
 		if spec.Once && count > 0 {
 			return nil, api.Errorf(api.CodeInvalid, "service %q runs once in each deployment; its count cannot be set", spec.Name)
 		}

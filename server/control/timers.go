@@ -46,6 +46,11 @@ func timerInfo(v *state.View, a *api.App, now time.Time, t *api.Timer) api.Timer
 			info.Runs = append(info.Runs, processInfo(v, p))
 		}
 	}
+	for j := range v.Jobs(a.Name) {
+		if j.Timer == t.Name && len(info.Jobs) < timerRuns {
+			info.Jobs = append(info.Jobs, jobInfo(v, j))
+		}
+	}
 	slices.SortFunc(info.Runs, func(a, b api.ProcessInfo) int {
 		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
 	})
@@ -99,6 +104,9 @@ func (s *Server) RunTimer(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 	}
 	req := s.request(ctx, r.GetRequestId())
 	cmd := state.RunTimer{App: a.Name, Timer: t.Name, Release: a.Release, Asked: true}
+	if t.Job != "" {
+		cmd.Job = req.ids.Job()
+	}
 	for _, p := range v.TimerProcesses(a, t, cmd.Due, "timer "+string(t.Name)+", run by "+req.actor, req.ids) {
 		p.Run.Author = req.actor
 		cmd.Processes = append(cmd.Processes, p)

@@ -68,6 +68,11 @@ func (s *Server) why(v *state.View, a *api.App, id string) (*whyBuilder, error) 
 		w.Failed = troubles.CauseOfFailure(p)
 		return w, nil
 	}
+	_, service, _ := findService(v, a, id)
+	if j, err := findJob(v, a, id); err == nil && (service == nil || service.Batch) {
+		w.job(j)
+		return w, nil
+	}
 	if d, ok := v.Deployment(api.DeploymentID(id)); ok && d.App == a.Name {
 		w.deployment(d)
 		return w, nil

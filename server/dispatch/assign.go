@@ -18,6 +18,7 @@ type secrets interface {
 	Build(b *api.Build) (api.BuildSecrets, error)
 	Command(p *api.Process) ([]string, error)
 	Variables(p *api.Process) (map[string]string, error)
+	Job(j *state.Job) (api.JobSecrets, error)
 	Registry(r *state.Registry) (api.RegistryLogin, error)
 	Certificate(r *state.Certificate) (string, error)
 	TicketKeys(r *state.TicketKeys) (string, error)
@@ -45,6 +46,10 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		return buildAssignment(v, p, a, open)
 	}
 	from := origin{v: v, p: p, app: app, open: open}
+	if p.Kind == api.KindTask {
+		err := from.taskAssignment(&a)
+		return a, err
+	}
 	if err := from.addSpec(&a); err != nil {
 		return a, err
 	}

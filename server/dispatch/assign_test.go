@@ -53,6 +53,7 @@ func (plain) Release(*api.Release) (api.ReleaseSecrets, error) {
 func (plain) Build(*api.Build) (api.BuildSecrets, error)        { return api.BuildSecrets{}, nil }
 func (plain) Command(*api.Process) ([]string, error)            { return nil, nil }
 func (plain) Variables(*api.Process) (map[string]string, error) { return nil, nil }
+func (plain) Job(*state.Job) (api.JobSecrets, error)            { return api.JobSecrets{}, nil }
 func (plain) Certificate(r *state.Certificate) (string, error)  { return string(r.Sealed), nil }
 func (plain) TicketKeys(r *state.TicketKeys) (string, error)    { return string(r.Sealed), nil }
 func (plain) Managed(r *state.ManagedResource) (string, error)  { return string(r.Sealed), nil }

@@ -124,7 +124,7 @@ func (s *trial) Spec(release api.ReleaseID, service api.ServiceName) (*api.Servi
 	}
 	spec := &api.ServiceSpec{Name: service, Pool: s.t.Pool}
 	if i, err := strconv.Atoi(string(service)); err == nil && i < len(s.t.Rooms) {
-		spec.Scale.Ask = s.t.Rooms[i].Ask
+		spec.Scale.Ask, spec.Devices = s.t.Rooms[i].Ask, s.t.Rooms[i].Devices
 	}
 	return spec, true
 }

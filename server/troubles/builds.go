@@ -27,7 +27,8 @@ func (s *search) builds(a *api.App) {
 			s.add(t)
 			return
 		}
-		if !b.Status.Ended() || b.Options.Development || b.Options.Upgrades != "" || cancelled(b) {
+		if !b.Status.Ended() || b.Options.Development || b.Options.Upgrades != "" || b.Options.Job != "" ||
+			cancelled(b) {
 			continue
 		}
 		if b.Status == api.BuildFailed && s.recent(a, b.Ended) {

@@ -54,6 +54,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).git,
 	(*search).deployments,
 	(*search).timers,
+	(*search).jobs,
 	(*search).drains,
 	(*search).aws,
 	(*search).alerts,

@@ -105,6 +105,8 @@ func nextRun(t api.TimerInfo) string {
 // lastRun describes the result of the last run of a timer, scheduled or manual, or why it was skipped.
 func lastRun(s *shell.Shell, t api.TimerInfo) string {
 	switch {
+	case len(t.Jobs) > 0 && (t.Note == "" || !t.Jobs[0].Created.Before(t.Last)):
+		return string(t.Jobs[0].Status) + ", " + string(t.Jobs[0].ID) + ", " + s.Ago(t.Jobs[0].Created)
 	case t.Note != "" && (len(t.Runs) == 0 || t.Runs[0].Created.Before(t.Last)):
 		return "skipped " + s.Ago(t.Last) + ": " + shell.OneLine(t.Note)
 	case len(t.Runs) == 0:

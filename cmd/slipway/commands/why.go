@@ -13,7 +13,7 @@ import (
 
 func (s CLI) whyCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
-		Use: "why [PROCESS|SERVICE|RELEASE|DEPLOYMENT|BUILD]", Names: shell.ObjectNames,
+		Use: "why [PROCESS|SERVICE|RELEASE|DEPLOYMENT|BUILD|JOB]", Names: shell.ObjectNames,
 		Short: "Explain what happened, and why",
 		Long: "Show what happened to a process, service, release, deployment or build, newest first: what it\n" +
 			"replaced, which deployment started it, and who started that. Without an argument, explain the newest\n" +

@@ -35,6 +35,7 @@ const (
 	DrainNames            NameKind = "drain"
 	ChannelNames          NameKind = "channel"
 	TimerNames            NameKind = "timer"
+	JobNames              NameKind = "job"
 	SharedNames           NameKind = "shared resource"
 )
 
@@ -106,6 +107,7 @@ func (s *Shell) find(ctx context.Context, what NameKind) ([]string, error) {
 	for _, list := range map[NameKind][]func(context.Context, *client.Client, api.AppName) ([]string, error){
 		ServiceNames: {findServices}, ProcessNames: {findProcesses}, ReleaseNames: {findReleases}, BuildNames: {findBuilds},
 		TimerNames:            {findTimers},
+		JobNames:              {findJobs},
 		ProcessOrServiceNames: {findServices, findProcesses},
 		ObjectNames:           {findServices, findProcesses, findReleases, findBuilds},
 	}[what] {
@@ -125,6 +127,10 @@ func findServices(ctx context.Context, rack *client.Client, app api.AppName) ([]
 func findProcesses(ctx context.Context, rack *client.Client, app api.AppName) ([]string, error) {
 	return toNames(func(p api.ProcessInfo) string { return string(p.ID) + "\t" + string(p.Service) + " " + p.Status })(
 		rack.Processes(ctx, client.ProcessFilter{App: app}))
+}
+
+func findJobs(ctx context.Context, rack *client.Client, app api.AppName) ([]string, error) {
+	return toNames(func(j api.JobInfo) string { return string(j.ID) + "\t" + string(j.Name) })(rack.Jobs(ctx, app))
 }
 
 func findTimers(ctx context.Context, rack *client.Client, app api.AppName) ([]string, error) {

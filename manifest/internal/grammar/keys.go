@@ -31,6 +31,7 @@ var TopLevel = sync.OnceValue(func() Rule {
 		"resources":   mapOf(resource()),
 		"services":    mapOf(service()),
 		"timers":      mapOf(timer()),
+		"jobs":        mapOf(job()).slipwayOnly(),
 		"alerts":      mapOf(alert()).slipwayOnly(),
 		"volumes":     mapOf(tableOf(Keys{})).slipwayOnly(),
 		"balancers":   mapOf(balancer()).v3(),
@@ -99,6 +100,8 @@ func timer() Rule {
 		"annotations":   annotations().v3().only("Kubernetes"),
 		"concurrency":   matching("one of Allow, Forbid, Replace", values.Concurrency).v3(),
 		"parallelCount": whole(0, 1000).v3(),
+		"job":           name().slipwayOnly(),
+		"parameters":    mapOf(text().encrypted()).slipwayOnly(),
 		"timezone":      matching("a time zone such as Europe/Paris", values.Timezone).slipwayOnly(),
 	})
 }

@@ -120,7 +120,8 @@ func (p *pass) process(q *api.Process) {
 // process stays ready while it is healthy and in the table: a new router loads the whole table before its first
 // request.
 func (p *pass) isReady(q *api.Process) bool {
-	if q.Observed.State != api.StateRunning || q.Observed.Health != api.HealthHealthy || q.Held {
+	if q.Observed.State != api.StateRunning || q.Observed.Health != api.HealthHealthy || q.Held ||
+		q.Kind == api.KindTask { // nobody asks, and it would be one more command for each
 		return false
 	}
 	if q.Kind != api.KindService {

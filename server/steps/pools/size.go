@@ -9,6 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pools"
 	"slipway/raftstore/state"
+	"slipway/server/steps/jobs"
 )
 
 // roomsPerNode is how finely the headroom is divided: into rooms of a quarter of a node.
@@ -16,6 +17,9 @@ const roomsPerNode = 4
 
 // triesMax limits how many nodes one decision tries to do without.
 const triesMax = 5
+
+// tasksMax is for how many tasks of a job one decision looks for room.
+const tasksMax = 10_000
 
 // count is how many nodes a pool has.
 type count struct {
@@ -101,7 +105,8 @@ func nodes(n int) string {
 	return fmt.Sprintf("%d nodes", n)
 }
 
-// rooms returns the room that is needed besides that for services: for one-offs and builds that wait, and the headroom.
+// rooms returns the room that is needed besides that for services: for one-offs, builds and admitted tasks that
+// wait, and the headroom.
 func (s *step) rooms(c count) (out []Room) {
 	for p := range s.v.Pending() {
 		pool := api.DefaultPool
@@ -110,6 +115,11 @@ func (s *step) rooms(c count) (out []Room) {
 		}
 		if p.Waiting != "" && pool == s.f.Pool && (p.Kind != api.KindBuild || s.v.BuildLacks(p, 0) == "") {
 			out = append(out, Room{Ask: p.Ask, Count: 1})
+		}
+	}
+	for _, w := range jobs.Admitted(s.v, s.Now) {
+		if w.Spec.PoolName() == s.f.Pool && !w.Spec.LendsVolumes() {
+			out = append(out, Room{Ask: w.Spec.Scale.Ask, Count: min(w.Ready, tasksMax), Devices: w.Spec.Devices})
 		}
 	}
 	if s.f.Headroom == 0 || c.like == nil {
@@ -130,6 +140,12 @@ func (s *step) more(c count, rooms []Room, missing int) (int, string) {
 		return 0, ""
 	}
 	why := "its headroom is used up"
+	for _, w := range jobs.Admitted(s.v, s.Now) {
+		if w.Spec.PoolName() == s.f.Pool {
+			why = fmt.Sprintf("the tasks of job %s wait", w.Job)
+			break
+		}
+	}
 	for svc := range s.v.WaitingServices() {
 		if PoolOf(s.v, svc) == s.f.Pool {
 			why = fmt.Sprintf("%s waits: %s", svc.Key, svc.Waiting)
@@ -298,7 +314,9 @@ func (s *step) shrink(c count, rooms []Room, missing int) {
 // drain drains machines that have not been needed for long enough, at most n.
 func (s *step) drain(unneeded []*pools.Machine, n int) {
 	for _, m := range unneeded {
-		if n > 0 && s.since(m.Since) >= s.f.Idle {
+		if s.runsTasks(m.ID) {
+			s.move(m, pools.Ready, "", "it runs tasks")
+		} else if n > 0 && s.since(m.Since) >= s.f.Idle {
 			s.move(m, pools.Cordoned, "", "%s", m.Reason)
 			n--
 		}
@@ -313,7 +331,7 @@ func (s *step) cheapest(ready []*pools.Machine) []*pools.Machine {
 	var out []*pools.Machine
 	for _, m := range ready {
 		n, ok := s.v.Node(m.ID)
-		if !ok || !n.Eligible() || n.Pool != s.f.Pool {
+		if !ok || !n.Eligible() || n.Pool != s.f.Pool || s.runsTasks(m.ID) {
 			continue
 		}
 		total, quiet := time.Duration(0), true
@@ -336,6 +354,16 @@ func (s *step) cheapest(ready []*pools.Machine) []*pools.Machine {
 	slices.SortStableFunc(out, func(a, b *pools.Machine) int { return cmp.Compare(cost[a.ID], cost[b.ID]) })
 	out = out[:min(len(out), triesMax)]
 	return slices.DeleteFunc(out, func(m *pools.Machine) bool { return s.holdsData(m.ID) || s.stuckData(m.ID) != "" })
+}
+
+// runsTasks reports whether a node has tasks, whose work would be lost.
+func (s *step) runsTasks(id api.NodeID) bool {
+	for p := range s.v.TransientOn(id) {
+		if p.Kind == api.KindTask {
+			return true
+		}
+	}
+	return false
 }
 
 // dataCost is what the move of a copy with volumes counts as.

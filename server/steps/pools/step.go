@@ -59,8 +59,9 @@ type Trial struct {
 
 // Room is room for some processes.
 type Room struct {
-	Ask   api.Amount
-	Count int
+	Ask     api.Amount
+	Devices []api.DeviceAsk
+	Count   int
 }
 
 // Call is what to ask the provider for.

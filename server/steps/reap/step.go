@@ -240,7 +240,7 @@ func releases(v *state.View, app api.AppName, in steps.Input, r *state.Reap) {
 	}
 	n := 0
 	for b := range v.Builds(app) {
-		if n++; old(n, b.Created) && b.Status.Ended() && !kept[b.ID] {
+		if n++; old(n, b.Created) && b.Status.Ended() && !kept[b.ID] && !v.JobNeeds("", b.ID) {
 			r.Builds = append(r.Builds, b.ID)
 		}
 	}
@@ -248,6 +248,9 @@ func releases(v *state.View, app api.AppName, in steps.Input, r *state.Reap) {
 
 // live reports whether a release has live processes, has wanted copies, or may have to run again.
 func live(v *state.View, rel *api.Release) bool {
+	if v.JobNeeds(rel.ID, "") {
+		return true
+	}
 	for p := range v.ProcessesOfApp(rel.App) {
 		if p.Live() && p.Release == rel.ID {
 			return true

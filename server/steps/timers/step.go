@@ -85,6 +85,13 @@ func decide(v *state.View, t *state.Timer, in steps.Input) (state.RunTimer, bool
 			running++
 		}
 	}
+	if spec.Job != "" {
+		for j := range v.JobsOpen() {
+			if j.App == t.App && j.Timer == t.Name {
+				running++
+			}
+		}
+	}
 	switch late := in.Now.Sub(cmd.Due); {
 	case late > lateMax:
 		cmd.Note = fmt.Sprintf("nobody led the rack at %s, and now it is too late", cmd.Due.Format(time.RFC3339))
@@ -95,6 +102,9 @@ func decide(v *state.View, t *state.Timer, in steps.Input) (state.RunTimer, bool
 	default:
 		cmd.Replace = running > 0 && spec.Concurrency == "replace"
 		cmd.Processes = v.TimerProcesses(a, spec, cmd.Due, "timer "+string(t.Name), in.IDs)
+		if spec.Job != "" {
+			cmd.Job = in.IDs.Job()
+		}
 	}
 	return cmd, true
 }

@@ -1,0 +1,211 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// jobAction is what a command does with one job.
+type jobAction func(context.Context, *client.Client, api.JobInfo) error
+
+func (s CLI) jobsCommand() *cobra.Command {
+	list := func(ctx context.Context, _ []string) error { return s.listJobs(ctx) }
+	c := s.NewCommand(shell.Command{
+		Use: "jobs", Short: "Run and list jobs", Run: list,
+		Long: "List the jobs of an app, newest first. A job is work that ends: one task, or millions.\n" +
+			"Where a command takes a JOB, give its ID, or a name for the newest job that has it.",
+		Example: "  slipway jobs\n  slipway jobs run resize BUCKET=photos --tasks 1000",
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{Use: "list", Short: "List jobs", Long: "List the jobs of an app, newest first.",
+			Example: "  slipway jobs list", Run: list}),
+		s.jobsRunCommand(), s.jobsLogsCommand(), s.queuesCommand(),
+		s.jobCommand("info", "Show a job", "Show the tasks of a job, why it waits, and when it will probably end.",
+			func(_ context.Context, _ *client.Client, j api.JobInfo) error {
+				return s.Print(j, func() error { return s.printJob(j) })
+			}),
+		s.jobCommand("wait", "Wait for the end of a job",
+			"Wait until a job has ended. The exit code is that of its task; with several, 0 only if all succeeded.",
+			func(ctx context.Context, rack *client.Client, j api.JobInfo) error {
+				return s.waitJob(ctx, rack, j, false)
+			}),
+		s.jobCommand("cancel", "Stop a job", "Stop the tasks of a job that run, and start no more.",
+			s.changeJob("Cancelling ", (*client.Client).CancelJob)),
+		s.jobCommand("retry", "Run the failed tasks of a job again",
+			"Give new tries to the tasks of a job that have not succeeded, with the same image and variables.\n"+
+				"That includes tasks whose result is unknown. It does not wait; use: slipway jobs wait",
+			s.changeJob("Retrying ", (*client.Client).RetryJob)),
+	)
+	return c
+}
+
+// jobCommand returns a command for one job.
+func (s CLI) jobCommand(name, short, long string, do jobAction) *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: name + " JOB", Short: short, Long: long, Args: shell.Between(1, 1), Names: shell.JobNames,
+		Example: "  slipway jobs " + name + " JABCDEFGHIJ",
+		Run: func(ctx context.Context, args []string) error {
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
+			}
+			j, err := rack.Job(ctx, app, api.JobID(args[0]))
+			if err != nil {
+				return err
+			}
+			return do(ctx, rack, j)
+		},
+	})
+}
+
+func (s CLI) changeJob(
+	what string, change func(*client.Client, context.Context, api.AppName, api.JobID) (api.JobInfo, error),
+) jobAction {
+	return func(ctx context.Context, rack *client.Client, j api.JobInfo) error {
+		err := s.Step(what+string(j.ID), func() (_ string, err error) {
+			j, err = change(rack, ctx, j.App, j.ID)
+			return "", err
+		})
+		if err != nil {
+			return err
+		}
+		return s.Print(j, shell.Nothing)
+	}
+}
+
+func (s CLI) listJobs(ctx context.Context) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	jobs, err := rack.Jobs(ctx, app)
+	if err != nil {
+		return err
+	}
+	return s.Print(jobs, func() error {
+		var rows [][]string
+		for _, j := range jobs {
+			rows = append(rows, []string{string(j.ID), string(j.Name), string(j.Status), taskCounts(j), s.Ago(j.Created),
+				shell.Cut(shell.OneLine(cmp.Or(j.Cause, j.Wait.Text)), 80)})
+		}
+		return s.Table([]string{"ID", "NAME", "STATUS", "TASKS", "CREATED", "WHY"}, rows)
+	})
+}
+
+// taskCounts returns a text such as "7/10 succeeded, 1 failed, 2 running".
+func taskCounts(j api.JobInfo) string {
+	text := fmt.Sprintf("%d/%d succeeded", j.Succeeded, j.Tasks)
+	if j.Failed > 0 {
+		text += fmt.Sprintf(", %d failed", j.Failed)
+	}
+	if j.Running > 0 {
+		text += fmt.Sprintf(", %d running", j.Running)
+	}
+	return text
+}
+
+// failuresShown is how many failed tasks are printed.
+const failuresShown = 10
+
+func (s CLI) printJob(j api.JobInfo) error {
+	about := func(t time.Time) string {
+		if t.IsZero() {
+			return ""
+		}
+		return "about " + t.UTC().Format(shell.StampLayout)
+	}
+	var fields []string
+	for _, f := range [][2]string{
+		{"Id", string(j.ID)}, {"Name", string(j.Name)}, {"Status", string(j.Status)}, {"Cause", j.Cause},
+		{"Tasks", taskCounts(j)}, {"Waits", j.Wait.Text},
+		{"Succeeded", shell.Cut(j.SucceededTasks, 200)}, {"Failed", shell.Cut(j.FailedTasks, 200)},
+		{"Tries", fmt.Sprintf("%d for each task; %d were repeated, %d interrupted", j.Tries, j.Retried, j.Interrupted)},
+		{"Each", fmt.Sprintf("%s, %s, at most %s", j.CPU, j.Memory, shell.FormatDuration(j.Timeout))},
+		{"Queue", string(j.Queue)}, {"Pool", string(j.Pool)}, {"Service", string(j.Service)}, {"Image", j.Image},
+		{"Release", string(j.Release)}, {"After", string(j.After)}, {"Key", j.Key},
+		{"Created", s.Ago(j.Created) + " by " + cmp.Or(prefixed("timer ", string(j.Timer)), j.Author)},
+		{"Started", s.Ago(j.Started)}, {"Ended", s.Ago(j.Ended)},
+		{"Starts", about(j.Estimate.Start)}, {"Ends", about(j.Estimate.End)}, {"Estimate", j.Estimate.Note},
+	} {
+		if f[1] != "" {
+			fields = append(fields, f[0], shell.OneLine(f[1]))
+		}
+	}
+	if err := s.PrintFields(fields...); err != nil || len(j.Failures) == 0 {
+		return err
+	}
+	return s.Println("\n" + failuresText(j))
+}
+
+// prefixed returns a text with a prefix, or "" if it is empty.
+func prefixed(prefix, text string) string {
+	if text == "" {
+		return ""
+	}
+	return prefix + text
+}
+
+// failuresText describes the first failed tasks of a job, with their last lines.
+func failuresText(j api.JobInfo) string {
+	var lines []string
+	for _, f := range j.Failures[:min(len(j.Failures), failuresShown)] {
+		lines = append(lines, fmt.Sprintf("task %d, try %d: %s", f.Task, f.Try, shell.OneLine(f.Message)))
+		for _, line := range f.Lines {
+			lines = append(lines, "  "+shell.OneLine(line))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (s CLI) jobsLogsCommand() *cobra.Command {
+	var c *cobra.Command
+	var task int
+	var follow bool
+	c = s.jobCommand("logs", "Print the output of a job",
+		"Print what the tasks of a job have written, in all their tries, for as long as the nodes keep it.",
+		func(ctx context.Context, rack *client.Client, j api.JobInfo) error {
+			q := api.LogQuery{App: j.App, Job: j.ID, Previous: true, Follow: follow}
+			if c.Flags().Changed("task") {
+				if q.Task = &task; task < 0 || task >= j.Tasks {
+					return shell.Usage("job %s has the tasks 0 to %d, not %d", j.ID, j.Tasks-1, task)
+				}
+			}
+			return s.jobLogs(ctx, rack, q, func(lines []api.LogLine) error {
+				for i := range lines {
+					if l := &lines[i]; l.Task != nil && !s.JSON {
+						l.Service = api.ServiceName("task-" + strconv.Itoa(*l.Task))
+					}
+				}
+				return s.printLines(lines, false)
+			})
+		})
+	c.Flags().IntVar(&task, "task", 0, "only this task")
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "follow new log lines until the job has ended")
+	return c
+}
+
+// jobLogs reads the lines of a job. After a reconnect, it goes on behind the last one.
+func (s CLI) jobLogs(ctx context.Context, rack *client.Client, q api.LogQuery, see func([]api.LogLine) error) error {
+	q.After = map[string]api.LogMark{}
+	return s.Retry(ctx, q.Follow, func(heard func()) error {
+		return rack.Logs(ctx, q, func(lines []api.LogLine) error {
+			heard()
+			for i := range lines {
+				if l := &lines[i]; l.Seq > 0 {
+					q.After[l.Log()] = api.LogMark{At: l.At, Seq: l.Seq}
+				}
+			}
+			return see(lines)
+		})
+	})
+}

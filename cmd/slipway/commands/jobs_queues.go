@@ -1,0 +1,97 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) queuesCommand() *cobra.Command {
+	c := s.NewCommand(shell.Command{
+		Use: "queues", Short: "List and change queues", Run: s.listQueues,
+		Long:    "List the queues of the rack. A queue limits the tasks of all jobs in it together.",
+		Example: "  slipway jobs queues\n  slipway jobs queues set images --tasks 50",
+	})
+	c.AddCommand(s.setQueueCommand(), s.NewCommand(shell.Command{
+		Use: "remove QUEUE", Short: "Remove a queue", Args: shell.Between(1, 1),
+		Long:    "Remove a queue in which no job waits or runs. The queue named default loses only its limits.",
+		Example: "  slipway jobs queues remove images",
+		Run: func(ctx context.Context, args []string) error {
+			rack, err := s.Connect(ctx)
+			if err == nil {
+				err = s.Step("Removing "+args[0], func() (string, error) {
+					return "", rack.RemoveQueue(ctx, api.QueueName(args[0]))
+				})
+			}
+			if err != nil {
+				return err
+			}
+			return s.Print(api.Queue{Name: api.QueueName(args[0])}, shell.Nothing)
+		},
+	}))
+	return c
+}
+
+func (s CLI) listQueues(ctx context.Context, _ []string) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	queues, err := rack.Queues(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(queues, func() error {
+		var rows [][]string
+		for _, q := range queues {
+			rows = append(rows, []string{string(q.Name), strconv.Itoa(q.Priority), usedOf(q.Running, q.Tasks),
+				strconv.Itoa(q.Waiting), usedOf(q.Used.CPU, q.CPU), usedOf(q.Used.Memory, q.Memory),
+				map[bool]string{true: strconv.Itoa(q.PerNode)}[q.PerNode > 0]})
+		}
+		return s.Table([]string{"QUEUE", "PRIORITY", "RUNNING", "WAITING", "CPU", "MEMORY", "PER NODE"}, rows)
+	})
+}
+
+// usedOf returns a use with its limit, if it has one.
+func usedOf[T ~int | ~int64](used, limit T) string {
+	if limit == 0 {
+		return fmt.Sprint(used)
+	}
+	return fmt.Sprint(used, " of ", limit)
+}
+
+func (s CLI) setQueueCommand() *cobra.Command {
+	var q api.Queue
+	var memory string
+	c := s.NewCommand(shell.Command{
+		Use: "set QUEUE", Short: "Create a queue, or replace its limits", Args: shell.Between(1, 1),
+		Long:    "Create a queue, or replace all its limits: what you leave out has none. Tasks that run go on.",
+		Example: "  slipway jobs queues set images --tasks 50 --per-node 4\n  slipway jobs queues set urgent --priority 10",
+		Run: func(ctx context.Context, args []string) (err error) {
+			if q.Name = api.QueueName(args[0]); memory != "" {
+				if q.Memory, err = parseMemory(memory); err != nil {
+					return err
+				}
+			}
+			rack, err := s.Connect(ctx)
+			if err == nil {
+				err = s.Step("Setting "+args[0], func() (string, error) { return "", rack.PutQueue(ctx, q) })
+			}
+			if err != nil {
+				return err
+			}
+			return s.Print(q, shell.Nothing)
+		},
+	})
+	c.Flags().IntVar(&q.Tasks, "tasks", 0, "how many tasks may run at once")
+	c.Flags().Int64Var((*int64)(&q.CPU), "cpu", 0, "how much processor time they may reserve; 1000 is one core")
+	c.Flags().StringVar(&memory, "memory", "", "how much memory they may reserve, such as 64GiB")
+	c.Flags().IntVar(&q.PerNode, "per-node", 0, "how many may run on one node")
+	c.Flags().IntVar(&q.Priority, "priority", 0, "from -100 to 100; the tasks of a higher one start first")
+	return c
+}

@@ -1,0 +1,216 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/cmd/slipway/source"
+)
+
+// jobFlags are the flags of jobs run.
+type jobFlags struct {
+	api.JobRequest
+	timeout, deadline shell.Period
+	memory            string
+	env               []string
+	detach            bool
+}
+
+func (s CLI) jobsRunCommand() *cobra.Command {
+	f := &jobFlags{}
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
+		Use: "run [NAME [PARAMETER=VALUE...] | DIR] [-- COMMAND...]", Short: "Run a job", Args: shell.Between(0, -1),
+		Long: "Run a job of the manifest, an image, or a directory with a Dockerfile (write it as . or with a slash).\n" +
+			"An image or a directory gets the variables of the app, which need not have been deployed.\n" +
+			"Each task gets SLIPWAY_JOB, SLIPWAY_TASK (from 0), SLIPWAY_TASKS and SLIPWAY_TRY (from 1).\n\n" +
+			"The command shows the progress, or the output of a single task, and exits with the code of that task;\n" +
+			"with several, with 0 only if all succeeded. If you interrupt it, the job goes on.",
+		Example: "  slipway jobs run resize BUCKET=photos\n  slipway jobs run --image alpine --tasks 100 -- sh -c 'echo $SLIPWAY_TASK'\n" +
+			"  slipway jobs run ./train --gpu 1 --memory 16GiB --detach",
+		Run: func(ctx context.Context, args []string) error {
+			dir, err := f.read(c.Flags(), args)
+			if err != nil {
+				return err
+			}
+			return s.runJob(ctx, f, dir)
+		},
+	})
+	flags := c.Flags()
+	flags.StringVar(&f.Image, "image", "", "run this image")
+	flags.StringVar((*string)(&f.Name), "name", "", "the name for a job from an image or a directory")
+	flags.IntVar(&f.Tasks, "tasks", 0, "how many tasks the job has (default 1)")
+	flags.IntVar(&f.Parallel, "parallel", 0, "how many may run at once (default: as many as fit)")
+	flags.IntVar(&f.Tries, "tries", 0, "how often each task is tried (default 1)")
+	flags.Var(&f.timeout, "timeout", "how long one try may run; 0s means the manifest's, or 24h")
+	flags.Var(&f.deadline, "deadline", "how long the whole job may take, with its waits; 0s means the manifest's, or no limit")
+	flags.Int64Var((*int64)(&f.CPU), "cpu", 0, "processor time for each task; 1000 is one core")
+	flags.StringVar(&f.memory, "memory", "", "memory for each task, such as 512 or 2GiB")
+	flags.IntVar(&f.GPUs, "gpu", 0, "GPUs for each task")
+	flags.StringVar((*string)(&f.Pool), "pool", "", "the pool whose nodes run the tasks")
+	flags.StringArrayVarP(&f.env, "env", "e", nil, "a variable, NAME=VALUE; may be repeated")
+	flags.StringVar((*string)(&f.Queue), "queue", "", "the queue of the job")
+	flags.StringVar((*string)(&f.After), "after", "", "start when this job has succeeded; skip if it does not")
+	flags.StringVar(&f.Key, "key", "", "if a job has this key, use it and create none")
+	flags.BoolVarP(&f.detach, "detach", "d", false, "do not wait for the job")
+	return c
+}
+
+// read completes the request, and returns the directory to build; "" for none.
+func (f *jobFlags) read(flags *pflag.FlagSet, args []string) (dir string, err error) {
+	for _, count := range []struct {
+		name    string
+		n, most int
+	}{{"tasks", f.Tasks, api.TasksMax}, {"parallel", f.Parallel, api.TasksMax}, {"tries", f.Tries, api.TriesMax}} {
+		if flags.Changed(count.name) && (count.n < 1 || count.n > count.most) {
+			return "", shell.Usage("--%s must be from 1 to %d, got %d", count.name, count.most, count.n)
+		}
+	}
+	f.Timeout, f.Deadline = time.Duration(f.timeout), time.Duration(f.deadline)
+	if f.memory != "" {
+		if f.Memory, err = parseMemory(f.memory); err != nil {
+			return "", err
+		}
+	}
+	if f.Env, err = namedValues("--env", f.env); err != nil {
+		return "", err
+	}
+	if dash := flags.ArgsLenAtDash(); dash >= 0 {
+		if f.Command, err = commandLine(args[dash:]); err != nil {
+			return "", err
+		}
+		args = args[:dash]
+	}
+	switch isDir := len(args) > 0 && (args[0] == "." || args[0] == ".." || strings.ContainsAny(args[0], `/\`)); {
+	case f.Image != "" && len(args) > 0, isDir && len(args) > 1:
+		return "", shell.Usage("write the command behind --, and variables as --env NAME=VALUE")
+	case f.Image != "":
+	case len(args) == 0:
+		return "", shell.Usage("name a job of the manifest, a directory such as ./work, or --image IMAGE")
+	case isDir:
+		return args[0], f.nameAfter(args[0])
+	case f.Name != "":
+		return "", shell.Usage("a job of the manifest has its name; --name is for an image or a directory")
+	default:
+		f.Name = api.JobName(args[0])
+		f.Parameters, err = namedValues("a parameter", args[1:])
+	}
+	return "", err
+}
+
+// nameAfter checks a directory, and gives its name to the job if that has none.
+func (f *jobFlags) nameAfter(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, "Dockerfile")); err != nil {
+		return shell.Usage("%s has no Dockerfile; write one, or use --image", dir)
+	}
+	whole, err := filepath.Abs(dir)
+	if name := filepath.Base(whole); f.Name == "" && api.CheckName("job", name) == nil {
+		f.Name = api.JobName(name)
+	}
+	return err
+}
+
+// namedValues reads arguments of the form NAME=VALUE.
+func namedValues(what string, args []string) (map[string]string, error) {
+	all := map[string]string{}
+	for _, arg := range args {
+		name, value, ok := strings.Cut(arg, "=")
+		if _, twice := all[name]; !ok || twice {
+			return nil, shell.Usage("write %s as NAME=VALUE, and each name once; got %q", what, name)
+		}
+		all[name] = value
+	}
+	return all, nil
+}
+
+func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
+	rack, app, err := s.Open(ctx)
+	if err == nil && (dir != "" || f.Image != "") {
+		err = s.EnsureApp(ctx, rack, app)
+	}
+	if err == nil && f.After != "" && f.Key == "" { // it may be a name
+		var before api.JobInfo
+		before, err = rack.Job(ctx, app, f.After)
+		f.After = before.ID
+	}
+	if err == nil && dir != "" {
+		m := source.ManifestFile{Name: "Dockerfile", Text: "services: {job: {build: .}}"}
+		f.Source, err = source.Send(ctx, s.Shell, rack, app, dir, m, nil)
+	}
+	if err != nil {
+		return err
+	}
+	j, err := rack.RunJob(ctx, app, f.JobRequest)
+	if err != nil {
+		return err
+	}
+	if f.detach {
+		return s.Print(j, func() error { return s.Println(string(j.ID)) })
+	}
+	fmt.Fprintf(s.Err, "job %s: %s\n", j.ID, shell.Count(j.Tasks, "task"))
+	return s.waitJob(ctx, rack, j, j.Tasks == 1 && !s.JSON)
+}
+
+// waitJob shows the progress of a job, and perhaps its output, until it has ended. Its error has the exit code.
+func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, output bool) error {
+	id, app := j.ID, j.App
+	bar := &jobProgress{CLI: s, drawn: s.Screen(s.Err) != nil && !output, quiet: output}
+	printed := make(chan error, 1)
+	reading, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if output {
+		q := api.LogQuery{App: app, Job: id, Previous: true, Follow: true}
+		go func() { printed <- s.jobLogs(reading, rack, q, bar.output) }()
+	} else {
+		printed <- nil
+	}
+	err := s.Retry(ctx, true, func(heard func()) (err error) {
+		j, err = rack.WaitJob(ctx, app, id, func(now api.JobInfo) {
+			heard()
+			bar.show(now)
+		})
+		return err
+	})
+	if err != nil {
+		cancel()
+	}
+	lost := <-printed
+	if bar.clear(); ctx.Err() != nil {
+		fmt.Fprintf(s.Err, "the job goes on; to stop it: slipway jobs cancel %s -a %s\n", id, app)
+		return ctx.Err()
+	} else if err != nil {
+		return err
+	} else if lost != nil {
+		fmt.Fprintf(s.Err, "some output may be missing: %s\n", shell.OneLine(lost.Error()))
+	}
+	return s.endJob(j)
+}
+
+// endJob prints the result of a job, and returns it as an error unless it has succeeded.
+func (s CLI) endJob(j api.JobInfo) error {
+	if err := s.Print(j, shell.Nothing); err != nil {
+		return err
+	}
+	if j.Status == api.JobSucceeded {
+		fmt.Fprintf(s.Err, "job %s: %s\n", j.ID, taskCounts(j))
+		return nil
+	}
+	code := shell.ExitFailure
+	if j.Tasks == 1 && len(j.Failures) == 1 && j.Failures[0].Exit != nil && *j.Failures[0].Exit != 0 {
+		code = *j.Failures[0].Exit
+	} else if len(j.Failures) > 0 && j.Tasks > 1 {
+		fmt.Fprintln(s.Err, failuresText(j))
+	}
+	fmt.Fprintf(s.Err, "job %s %s: %s\n", j.ID, j.Status, shell.Clean(j.Cause))
+	return &shell.ExitError{Code: code}
+}

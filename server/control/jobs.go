@@ -1,0 +1,179 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/server/steps/jobs"
+)
+
+// jobWaitMax is the longest that a call waits for the end of a job.
+const jobWaitMax = 10 * time.Second
+
+// ListJobs lists the jobs of an app, newest first.
+func (s *Server) ListJobs(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	out := []api.JobInfo{}
+	for j := range v.Jobs(a.Name) {
+		out = append(out, jobInfo(v, j))
+	}
+	return documents(out, nil)
+}
+
+// GetJob describes a job, perhaps after a wait for its end.
+func (s *Server) GetJob(ctx context.Context, r *pb.GetJobRequest) (*pb.Document, error) {
+	v, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if r.GetWaitMs() > 0 {
+		wait, cancel := context.WithTimeout(ctx, time.Duration(min(r.GetWaitMs(), jobWaitMax.Milliseconds()))*time.Millisecond)
+		defer cancel()
+		err := s.follow(wait, v, func(next *state.View) (_ bool, err error) {
+			v = next
+			j, err = findJob(v, a, string(j.ID))
+			return err == nil && !j.Status.Ended(), err
+		})
+		if j == nil || err != nil && wait.Err() == nil {
+			return nil, pb.Error(err)
+		}
+	}
+	info := jobInfo(v, j)
+	if r.GetWaitMs() <= 0 || j.Status.Ended() {
+		info.SucceededTasks, info.FailedTasks, info.Failures = v.SucceededTasks(j).String(), j.Failed.String(), j.Failures
+		info.Estimate = jobs.Estimate(v, j, s.cfg.Now())
+	}
+	return document(info, nil)
+}
+
+// CancelJob stops a job.
+func (s *Server) CancelJob(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	_, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	req := s.request(ctx, r.GetRequestId())
+	return document(s.changeJob(ctx, req, a, j.ID,
+		state.StopJob{Job: j.ID, Result: api.JobCancelled, Cause: "cancelled by " + req.actor}))
+}
+
+// RetryJob runs the tasks of a job again that have not succeeded.
+func (s *Server) RetryJob(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+	_, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(s.changeJob(ctx, s.request(ctx, r.GetRequestId()), a, j.ID, state.RetryJob{Job: j.ID}))
+}
+
+// changeJob proposes a command, and describes its job then. id is "" if the command returns it.
+func (s *Server) changeJob(
+	ctx context.Context, req request, a *api.App, id api.JobID, cmd state.Command,
+) (*api.JobInfo, error) {
+	res, err := s.propose(ctx, req, "job", cmd)
+	if err != nil {
+		return nil, err
+	}
+	v := s.cfg.Store.View()
+	j, err := findJob(v, a, cmp.Or(string(id), res.Value))
+	if err != nil {
+		return nil, err
+	}
+	return new(jobInfo(v, j)), nil
+}
+
+func (s *Server) readJob(ctx context.Context, app, id string) (*state.View, *api.App, *state.Job, error) {
+	v, a, err := s.readApp(ctx, app)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	j, err := findJob(v, a, id)
+	return v, a, j, err
+}
+
+// findJob returns a job of an app by its ID, or the newest with a name.
+func findJob(v *state.View, a *api.App, id string) (*state.Job, error) {
+	if j, ok := v.Job(api.JobID(id)); ok && j.App == a.Name {
+		return j, nil
+	}
+	var known []string
+	for j := range v.Jobs(a.Name) {
+		if string(j.Spec.Name) == id {
+			return j, nil
+		}
+		known = append(known, string(j.ID))
+	}
+	return nil, api.NotFoundSee("job", id, known, "slipway jobs -a "+string(a.Name))
+}
+
+func jobInfo(v *state.View, j *state.Job) api.JobInfo {
+	n := j.Counts
+	info := api.JobInfo{
+		ID: j.ID, App: j.App, JobSpec: j.Spec, Status: j.Status, Cause: j.Cause, Wait: j.Wait, Release: j.Release,
+		Build: j.Build, Image: j.Runs.Image, Author: j.Author, Timer: j.Timer, After: j.After, Key: j.Key,
+		Created: j.Created, Started: j.Started, Ended: j.Ended, Succeeded: n.Succeeded, Failed: n.Failed,
+		Running: n.Running, Waiting: j.Waiting(), Retried: n.Retried, Interrupted: n.Interrupted,
+	}
+	info.CPU, info.Memory, info.Pool = j.Runs.Scale.Ask.CPU, j.Runs.Scale.Ask.Memory, j.Runs.PoolName()
+	if b, ok := v.Build(j.Build); ok && j.Active() && buildWaitingReason(v, b) != "" {
+		info.Wait.Text = fmt.Sprintf("build %s waits for a node: %s", b.ID, buildWaitingReason(v, b))
+	}
+	return info
+}
+
+// job explains a job, newest cause first.
+func (w *whyBuilder) job(j *state.Job) {
+	info := jobInfo(w.view, j)
+	say := func(at time.Time, format string, args ...any) {
+		w.Causes = append(w.Causes, api.Cause{At: at, Object: string(j.ID), Text: fmt.Sprintf(format, args...)})
+	}
+	if w.Status = string(j.Status); info.Wait.Kind != "" {
+		say(time.Time{}, "%d of %d tasks wait: %s", info.Waiting, info.Tasks, info.Wait.Text)
+	}
+	if j.Cause != "" {
+		say(j.Ended, "%s", j.Cause)
+	}
+	if !j.Started.IsZero() {
+		say(j.Started, "started; %d of %d tasks have succeeded", info.Succeeded, info.Tasks)
+	}
+	if j.Timer != "" {
+		say(j.Created, "created by timer %s", j.Timer)
+	} else {
+		say(j.Created, "created by %s", j.Author)
+	}
+}
+
+// ListQueues lists the queues of the rack.
+func (s *Server) ListQueues(ctx context.Context, _ *pb.Empty) (*pb.Documents, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return documents(v.Queues(), nil)
+}
+
+// PutQueue creates a queue, or replaces its limits.
+func (s *Server) PutQueue(ctx context.Context, r *pb.QueueRequest) (*pb.Empty, error) {
+	q, err := pb.Unmarshal[api.Queue](r.GetQueue())
+	if err == nil {
+		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "queue", state.PutQueue{Queue: q})
+	}
+	return done(err)
+}
+
+// RemoveQueue removes a queue without jobs.
+func (s *Server) RemoveQueue(ctx context.Context, r *pb.QueueRequest) (*pb.Empty, error) {
+	q, err := pb.Unmarshal[api.Queue](r.GetQueue())
+	if err == nil {
+		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "queue", state.RemoveQueue{Queue: q.Name})
+	}
+	return done(err)
+}
