@@ -246,6 +246,11 @@ alerts: node
 	@scripts/install.sh aiosmtpd
 	$(GO) test -count=1 -timeout 60m -parallel 4 -v -run TestEachTroubleIsToldOnce ./e2e/cluster -args -alerts
 
+## jobs: 1,000 tasks on a real rack, while a node and the leader lose their power
+.PHONY: jobs
+jobs: node
+	$(GO) test -count=1 -timeout 45m -v -run TestAJobOutlives ./e2e/cluster -args -jobs 1000
+
 ## encryption: a real rack switches WireGuard on and off under a capture, with a node behind NAT; then the kernel's
 ##     WireGuard, in a small virtual machine
 .PHONY: encryption

@@ -90,7 +90,7 @@ func referenceKeys() (keys []referenceKey) {
 		groups["service "+name] = known
 	}
 	delete(groups["app"], "services")
-	for _, name := range []string{"resources", "timers", "alerts", "balancers"} {
+	for _, name := range []string{"resources", "timers", "jobs", "alerts", "balancers"} {
 		groups[name] = grammar.Keys{name: groups["app"][name]}
 		delete(groups["app"], name)
 	}

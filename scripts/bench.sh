@@ -22,6 +22,7 @@ part 1-point SLIPWAY_BENCH_POINT ./e2e/rack TestBenchPoint
 part 1-volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
 part 1-floating SLIPWAY_BENCH_FLOATING ./e2e/cluster TestBenchFloating
 part 1-scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
+part 1-tasks SLIPWAY_BENCH_TASKS ./e2e/rack TestBenchTasks
 part 1-develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
 part 1-push SLIPWAY_BENCH_PUSH ./e2e/real TestBenchPush
 part 3-repositories SLIPWAY_BENCH_REPOSITORIES ./server/git
@@ -42,6 +43,7 @@ part 9-nodes SLIPWAY_BENCH_NODES ./e2e/fleet TestBenchNodes
 part 9-nodes10k SLIPWAY_BENCH_NODES10K ./e2e/fleet TestBenchNodes10k
 part 9-million SLIPWAY_BENCH_MILLION ./e2e/fleet TestBenchMillion
 part 9-timers SLIPWAY_BENCH_TIMERS ./e2e/fleet TestBenchTimers
+part 9-jobs SLIPWAY_BENCH_JOBS ./e2e/fleet TestBenchJobs
 part 9-console SLIPWAY_BENCH_CONSOLE ./e2e/fleet TestBenchConsole
 
 jq -s add "$rows"/*.json >"$out"

@@ -27,6 +27,7 @@ func mishaps() []story {
 		{"apps", 1, nil, []mishap{
 			{api.TroubleBuild, (*watched).brokenBuild}, {api.TroubleDeployment, (*watched).brokenRelease},
 			{api.TroubleTimer, (*watched).brokenTimer}, {api.TroubleService, (*watched).sickService},
+			{api.TroubleJob, (*watched).brokenJob},
 			{api.TroubleAlert, (*watched).failingRequests},
 		}},
 		{"outside", 1, (*watched).withCAAndProvider, []mishap{
@@ -85,6 +86,12 @@ func (r *watched) brokenTimer() func() {
 	r.app("timed", "timers:\n  clean: {service: web, command: [exit, '3'], schedule: '@yearly'}\n")
 	r.Slipway("timers", "run", "clean", "-a", "timed")
 	return func() { r.Must("timers", "suspend", "clean", "-a", "timed") }
+}
+
+func (r *watched) brokenJob() func() {
+	r.app("batch", "jobs:\n  work: {service: web, command: [read, /missing]}\n")
+	r.Slipway("jobs", "run", "work", "-a", "batch")
+	return func() { r.Must("jobs", "run", r.Source("work", ""), "-a", "batch", "--", "exit", "0") }
 }
 
 func (r *watched) sickService() func() {

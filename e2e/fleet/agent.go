@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,7 +67,8 @@ func (a *agent) run(ctx context.Context) {
 func (a *agent) node() api.Node {
 	return api.Node{
 		ID: a.id, Name: string(a.id), Addr: "127.0.0.1", BootID: "one", Version: "fleet", Capacity: a.fleet.cfg.Capacity,
-		Attributes: map[string]string{"arch": "amd64", "kernel": "6.1.0", "os": "linux"},
+		Attributes: map[string]string{"arch": "amd64", "kernel": "6.1.0", "os": "linux",
+			api.AttributeFormat: strconv.Itoa(api.AgentFormat)},
 	}
 }
 
@@ -269,7 +271,7 @@ func (a *agent) becomes(p *assignment, known bool, healthy func() []byte) []byte
 			}
 		}
 		return exited(images)
-	case p.Desired == api.DesiredStop, p.Kind == api.KindTimer:
+	case p.Desired == api.DesiredStop, p.Kind == api.KindTimer, p.Kind == api.KindTask:
 		return exited(nil)
 	case known:
 		return nil

@@ -188,6 +188,15 @@ var Mutants = []Mutant{
 		"case (!fenced || !up) && !forced:\n\t\t\treturn nil",
 		"case !fenced && !forced:\n\t\t\tcmd.Fenced = append(cmd.Fenced, s.Number)\n\t\t\tcontinue", ledger("1")},
 
+	// Jobs.
+	{"a task that was told to stop has succeeded", "raftstore/state/job_tasks.go", "o.ExitCode == 0 && !o.Signalled &&",
+		"o.ExitCode == 0 &&", storm("1")},
+	{"a lost task runs again in spite of rerun: false", "raftstore/state/job_tasks.go",
+		"unstarted := o.State == api.StateFailed && o.Started.IsZero()", "unstarted := o.State != api.StateExited",
+		scenario("TestAtMostOnceOnARemovedNode")},
+	{"keep no room for a large task", "scheduler/tasks.go", "c.take(best, sh, grant)", "_ = grant",
+		scenario("TestALargeTaskDoesNotStarve")},
+
 	// Access.
 	{"a token follows the name of its app", "raftstore/state/app_life.go",
 		"return l.App == a.Name && l.Created.Equal(a.Created)", "return l.App == a.Name",

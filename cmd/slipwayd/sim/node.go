@@ -211,8 +211,9 @@ func (n *node) queuedCommands() []state.Command {
 	if !n.registered {
 		out = append(out, state.RegisterNode{Node: api.Node{
 			ID: n.id, Name: string(n.id), BootID: fmt.Sprint(n.boot), Router: true,
-			Labels:   map[string]string{"zone": "z" + string(n.id[len(n.id)-1:])},
-			Capacity: api.Amount{CPU: 4000, Memory: 8 * api.GiB},
+			Labels:     map[string]string{"zone": "z" + string(n.id[len(n.id)-1:])},
+			Attributes: map[string]string{api.AttributeFormat: fmt.Sprint(api.AgentFormat)},
+			Capacity:   api.Amount{CPU: 4000, Memory: 8 * api.GiB},
 		}})
 	}
 	if len(n.outbox) > 0 {
@@ -264,6 +265,8 @@ func (n *node) sync(v *state.View) {
 			Desired: p.Desired, Ask: p.Ask, Run: p.Run}
 		if spec, ok := v.Spec(p.Release, p.Service); ok {
 			mine.a.Spec = *spec
+		} else if j, ok := v.Job(p.Job()); ok {
+			mine.a.Spec = j.Runs
 		}
 	}
 	n.route(v)
@@ -400,7 +403,11 @@ func (n *node) done(p *proc, act agent.Action, b Behaviour) {
 		n.scheduleBehaviour(p)
 	case agent.ActTerm:
 		p.l.TermAt = n.now()
-		n.exit(p, b.ExitDelay, 143)
+		if p.a.Kind == api.KindTask {
+			n.exit(p, time.Second, 0)
+		} else {
+			n.exit(p, b.ExitDelay, 143)
+		}
 	case agent.ActKill:
 		p.l.KillAt = n.now()
 		n.exit(p, time.Millisecond, 137)
@@ -415,6 +422,10 @@ func (n *node) scheduleBehaviour(p *proc) {
 		return // the model of Postgres does that, see postgres_test.go
 	}
 	b := n.w.behaviour(&p.a)
+	if p.a.Kind == api.KindTask {
+		n.startTask(p)
+		return
+	}
 	if p.a.Kind == api.KindTimer {
 		n.exit(p, timerDuration(p.a.Run.Timer), 0)
 		return

@@ -92,6 +92,7 @@ func Run(cfg Config) Result {
 
 // createApps creates the apps: one for every two nodes, at least two and at most 200.
 func (r *run) createApps() {
+	r.w.Apply("ann", state.PutQueue{Queue: limited})
 	for i := range max(2, min(200, r.Nodes/2)) {
 		app := api.AppName(fmt.Sprintf("app%d", i))
 		r.apps, r.counts = append(r.apps, app), append(r.counts, 2+i%3)
@@ -113,6 +114,7 @@ var good = Behaviour{Pull: 200 * time.Millisecond, Boot: 300 * time.Millisecond,
 // spec returns the service of an app; some have more requirements than a count.
 func (r *run) spec(i int) api.ServiceSpec {
 	s := Web(r.counts[i], 50, 200)
+	s.Priority = 1 // evicts tasks, and no copy
 	if r.scales(i) {
 		s.Scale = scaled()
 	}
@@ -131,6 +133,9 @@ func (r *run) spec(i int) api.ServiceSpec {
 
 // randomAction makes a user do something, or injects a fault.
 func (r *run) randomAction() {
+	if r.w.pick(8) == 0 {
+		r.jobAction()
+	}
 	if n := len(r.Faults); n > 0 && r.w.pick(3) > 0 {
 		r.fault(r.Faults[r.w.pick(n)])
 		return
@@ -304,6 +309,7 @@ func (r *run) settle() {
 	if !w.RunUntil(settleWithin, settled) && len(w.broken) == 0 {
 		w.fail("no convergence within %s of calm: %s", settleWithin, r.unconverged())
 	}
+	w.settleJobs()
 	w.Run(30 * time.Second)
 	if len(w.broken) == 0 {
 		w.CheckSettled()

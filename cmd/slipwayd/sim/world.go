@@ -45,6 +45,7 @@ type World struct {
 	table    map[api.ProcessID]bool // targets of the newest table that a node applied
 	tableOf  uint64                 // its version
 	runs     map[timerRun]bool
+	jobs     map[api.JobID]*jobTruth
 	volumes  map[string]api.NodeID // the node of each volume, see proc.data
 	moves    map[string]*move      // in progress, keyed as volumes
 	demand   map[api.ServiceKey][]demand
@@ -76,6 +77,7 @@ func NewCluster(seed uint64, servers, nodes int) *World {
 		Injected: map[string]int{}, leaders: map[uint64]string{}, acked: map[api.RequestID]time.Time{},
 		apps: map[api.ReleaseID]Behaviour{}, minimum: map[api.ServiceKey]int{}, runs: map[timerRun]bool{},
 		volumes: map[string]api.NodeID{}, moves: map[string]*move{}, demand: map[api.ServiceKey][]demand{},
+		jobs: map[api.JobID]*jobTruth{},
 	}
 	for i := range servers {
 		w.servers = append(w.servers, &Server{w: w, name: fmt.Sprintf("s%d", i+1)})
@@ -130,6 +132,7 @@ func (w *World) committed(e entry, entries []state.Entry, results []state.Result
 		}
 		if i == 0 { // the results share their changes
 			w.checkMoves(before, r.Changes)
+			w.checkJobs(before)
 		}
 		if r.Err == nil {
 			w.checkTimers(before, entries[i].Command)

@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -154,6 +155,12 @@ func tool(name string, args []string) int {
 		count(n)
 	case "exit":
 		return n
+	case "task": // of a job; each tenth fails at first
+		task := os.Getenv("SLIPWAY_TASK")
+		if strings.HasSuffix(task, "0") && os.Getenv("SLIPWAY_TRY") == "1" {
+			return 1
+		}
+		fmt.Println("done", task)
 	case "env":
 		fmt.Println(os.Getenv(arg))
 	case "copy": // standard input to standard output
