@@ -43,7 +43,8 @@ type JobSpec struct {
 	// Tries is how often each task may fail. An exit code in FailOn ends a task at once.
 	Tries  int   `json:"tries,omitzero" since:"12"`
 	FailOn []int `json:"fail_on,omitzero" since:"12"`
-	// MaxFailed is how many tasks may fail before the others are stopped; nil for all.
+	// MaxFailed is how many tasks may fail before the others are stopped. With nil, a job stops only when its
+	// failed tasks form more than 10,000 ranges.
 	MaxFailed *int `json:"max_failed,omitzero" since:"12"`
 	// AtMostOnce means that a task that may have started never runs again.
 	AtMostOnce bool `json:"at_most_once,omitzero" since:"12"`
@@ -236,6 +237,8 @@ type TaskRun struct {
 	// Try counts from 1. Interrupted is how often the task was stopped or lost before.
 	Try         int `json:"try,omitzero" since:"12"`
 	Interrupted int `json:"interrupted,omitzero" since:"12"`
+	// AtMostOnce is that of its job.
+	AtMostOnce bool `json:"at_most_once,omitzero" since:"12"`
 	// Leave is when it is stopped because its node drains; zero for never.
 	Leave time.Time `json:"leave,omitzero" since:"12"`
 }

@@ -193,8 +193,11 @@ func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, m
 	var out []*api.Process
 	priority, team := map[api.ProcessID]int{}, r.state.TeamOf(me.App)
 	for p := range r.state.ProcessesOn(r.cluster.ids[i]) {
-		if isTask(p) && p.Desired == api.DesiredRun && !r.victims[p.ID] {
-			priority[p.ID] = taskPriority
+		if isTask(p) && p.Desired == api.DesiredRun && !r.victims[p.ID] &&
+			(!p.Run.Task.AtMostOnce || mine > oneOffPriority) {
+			if priority[p.ID] = taskPriority; p.Run.Task.AtMostOnce {
+				priority[p.ID]++ // it would fail for good
+			}
 			out = append(out, p)
 		}
 		if p.Kind != api.KindService || p.Desired != api.DesiredRun || r.victims[p.ID] || p.Key() == me {

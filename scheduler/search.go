@@ -39,6 +39,8 @@ type search struct {
 	copiesByValue [][]int64  // by keyed attribute and value: copies of the release
 	level         []int64    // by bucket: see levelOf
 	queue         []int32    // heap of buckets, if there are many
+	// placed is told of each node that is chosen, before it is ranked again. It can be nil.
+	placed func(api.NodeID)
 }
 
 // ranked is a special candidate with its full score.
@@ -309,6 +311,9 @@ func (s *search) next(salt int) (int32, *api.Grant, bool) {
 func (s *search) place(i int32, salt int) *api.Grant {
 	g, _ := s.c.grant(s.sh.spec, i, api.Usage{Grant: s.c.held[i]}, salt)
 	s.c.take(i, s.sh, g)
+	if s.placed != nil {
+		s.placed(s.c.ids[i])
+	}
 	s.c.marks[i].own++
 	s.dirty = append(s.dirty, i)
 	s.addCopies(i, 1)

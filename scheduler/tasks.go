@@ -115,6 +115,12 @@ func (r *taskRun) share(app api.AppName) float64 {
 
 // level places the tasks of one priority. The app that uses least goes on until it has passed the next one.
 func (r *taskRun) level(lanes []*lane) {
+	for _, l := range lanes { // or an app that uses less could take each piece that becomes free
+		if w := l.jobs[0]; r.starves(w) && r.left > 0 && !r.place(w, -1) {
+			l.jobs = l.jobs[1:]
+		}
+	}
+	lanes = slices.DeleteFunc(lanes, func(l *lane) bool { return len(l.jobs) == 0 })
 	for len(lanes) > 0 && r.left > 0 {
 		best, least, next := 0, 2.0, 2.0
 		for i, l := range lanes {
@@ -134,16 +140,13 @@ func (r *taskRun) level(lanes []*lane) {
 	}
 }
 
+// starves reports whether a job has had no task for too long.
+func (r *taskRun) starves(w *Work) bool {
+	return w.Running+len(w.On) == 0 && r.in.Now.Sub(w.Since) >= Patience
+}
+
 // place places tasks of a job while its app has at most a share. It reports whether the job can place more.
 func (r *taskRun) place(w *Work, share float64) bool {
-	starves := len(w.On) == 0 && r.in.Now.Sub(w.Since) >= Patience
-	most := w.Ready - len(w.On)
-	for _, l := range w.Limits {
-		if most = min(most, l.Admits()); most <= 0 {
-			w.Wait = l.Full(starves)
-			return false
-		}
-	}
 	k := api.ServiceKey{App: w.App, Service: w.Spec.Name}
 	if why := paused(r.state, k, w.Spec, api.LentSlot); why != "" {
 		w.Wait = api.JobWait{Kind: api.WaitData, Text: why}
@@ -158,6 +161,21 @@ func (r *taskRun) place(w *Work, share float64) bool {
 		q.barred = w.Barred
 	}
 	key := fullKey{r.cluster.shapeOfKind(r.state, w.Spec, q.ask, api.KindTask), q.volumeNode}
+	starves, most := r.starves(w), w.Ready-len(w.On)
+	for _, l := range w.Limits {
+		if most = min(most, l.Admits()); most > 0 {
+			continue
+		}
+		if w.Wait = l.Full(false); w.Running+len(w.On) > 0 {
+			return false
+		}
+		if r.possible(key) < 0 { // nothing is kept for it
+			w.Wait = r.impossible(key)
+		} else {
+			l.Full(starves)
+		}
+		return false
+	}
 	if w.Wait = r.full[key]; w.Wait.Kind == "" {
 		r.fill(w, q, key, most, share)
 	}
@@ -172,6 +190,7 @@ func (r *taskRun) place(w *Work, share float64) bool {
 func (r *taskRun) fill(w *Work, q *request, key fullKey, most int, share float64) {
 	nodes := newSearch(r.cluster, key.shape, q)
 	defer nodes.done()
+	nodes.placed = w.Placed
 	for n := 0; n < most && r.left > 0 && (n == 0 || r.share(w.App) <= share); n++ {
 		i, grant, ok := nodes.next(0)
 		if !ok {
@@ -187,12 +206,6 @@ func (r *taskRun) fill(w *Work, q *request, key fullKey, most int, share float64
 		for _, l := range w.Limits {
 			l.Take(1)
 		}
-		if w.Placed != nil {
-			w.Placed(node)
-			if w.Barred(node) != "" && q.volumeNode == "" {
-				return // the search has ranked this node already
-			}
-		}
 		if keepsData(w.Spec) { // the first one may create the volumes
 			q.volumeNode = node
 			r.settle(w.App, w.Spec, node)
@@ -202,17 +215,33 @@ func (r *taskRun) fill(w *Work, q *request, key fullKey, most int, share float64
 
 // whyFull says why no node takes a task. The text does not change while tasks come and go, because it is stored.
 func (r *taskRun) whyFull(nodes *search) api.JobWait {
-	for i := range r.cluster.ids {
-		if _, ok := r.withoutTasks(fullKey{nodes.sh, nodes.q.volumeNode}, int32(i)); !ok {
-			continue
-		}
-		if why := nodes.serviceRefusal(int32(i)); why.what != "" && nodes.sh.nodeResults[i].why == candidate {
-			return api.JobWait{Kind: api.WaitQueue, Text: "each node with room is " + why.what}
-		}
-		return api.JobWait{Kind: api.WaitRoom,
-			Text: fmt.Sprintf("no node has %s and %s free%s", nodes.q.ask.CPU, nodes.q.ask.Memory, devicesText(nodes.q.spec))}
+	key := fullKey{nodes.sh, nodes.q.volumeNode}
+	i := r.possible(key)
+	if i < 0 {
+		return api.JobWait{Kind: api.WaitNode, Text: "no node can take a task: " + nodes.why().causes()}
 	}
-	return api.JobWait{Kind: api.WaitNode, Text: "no node can take a task: " + nodes.why().causes()}
+	if why := nodes.serviceRefusal(i); why.what != "" && nodes.sh.nodeResults[i].why == candidate {
+		return api.JobWait{Kind: api.WaitQueue, Text: "each node with room is " + why.what}
+	}
+	return api.JobWait{Kind: api.WaitRoom,
+		Text: fmt.Sprintf("no node has %s and %s free%s", nodes.q.ask.CPU, nodes.q.ask.Memory, devicesText(nodes.q.spec))}
+}
+
+// possible returns a node that could take a task if no other ran there; -1 for none.
+func (r *taskRun) possible(key fullKey) int32 {
+	for i := range r.cluster.ids {
+		if _, ok := r.withoutTasks(key, int32(i)); ok {
+			return int32(i)
+		}
+	}
+	return -1
+}
+
+// impossible says why no node could take a task.
+func (r *taskRun) impossible(key fullKey) api.JobWait {
+	nodes := newSearch(r.cluster, key.shape, &request{spec: key.shape.spec, ask: key.shape.ask, volumeNode: key.node})
+	defer nodes.done()
+	return r.whyFull(nodes)
 }
 
 func devicesText(spec *api.ServiceSpec) (text string) {

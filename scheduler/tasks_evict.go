@@ -9,6 +9,9 @@ import (
 // taskPriority is the priority of a task in an eviction. With it, tasks cost less than any copy.
 const taskPriority = -1
 
+// oneOffPriority lets a process evict only the tasks that can run again.
+const oneOffPriority = 1
+
 // enoughWays is how many nodes more than needed an eviction compares, of those where only tasks would stop.
 const enoughWays = 16
 
@@ -31,7 +34,7 @@ func (r *run) displace(nodes *search) string {
 		return ""
 	}
 	waiting := newReasons(api.Amount{})
-	nodes.q.priority = 1
+	nodes.q.priority = oneOffPriority
 	if r.makeRoom(nodes, 1, waiting) > 0 {
 		return ""
 	}

@@ -13,7 +13,7 @@ func sourcesInUse(v *state.View) map[string]bool {
 		keep[b.Source] = true
 	}
 	for a := range v.Apps() {
-		for b := range v.Builds(a.Name) {
+		for b := range v.SourceBuilds(a.Name) {
 			keep[b.Source] = true
 			break
 		}

@@ -136,6 +136,14 @@ const (
 	Control_ListTimers_FullMethodName                 = "/slipway.v1.Control/ListTimers"
 	Control_SetTimer_FullMethodName                   = "/slipway.v1.Control/SetTimer"
 	Control_RunTimer_FullMethodName                   = "/slipway.v1.Control/RunTimer"
+	Control_RunJob_FullMethodName                     = "/slipway.v1.Control/RunJob"
+	Control_ListJobs_FullMethodName                   = "/slipway.v1.Control/ListJobs"
+	Control_GetJob_FullMethodName                     = "/slipway.v1.Control/GetJob"
+	Control_CancelJob_FullMethodName                  = "/slipway.v1.Control/CancelJob"
+	Control_RetryJob_FullMethodName                   = "/slipway.v1.Control/RetryJob"
+	Control_ListQueues_FullMethodName                 = "/slipway.v1.Control/ListQueues"
+	Control_PutQueue_FullMethodName                   = "/slipway.v1.Control/PutQueue"
+	Control_RemoveQueue_FullMethodName                = "/slipway.v1.Control/RemoveQueue"
 	Control_ListProcesses_FullMethodName              = "/slipway.v1.Control/ListProcesses"
 	Control_GetProcess_FullMethodName                 = "/slipway.v1.Control/GetProcess"
 	Control_StopProcess_FullMethodName                = "/slipway.v1.Control/StopProcess"
@@ -351,6 +359,15 @@ type ControlClient interface {
 	ListTimers(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	SetTimer(ctx context.Context, in *SetTimerRequest, opts ...grpc.CallOption) (*Document, error)
 	RunTimer(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Documents, error)
+	// Jobs and their queues.
+	RunJob(ctx context.Context, in *RunJobRequest, opts ...grpc.CallOption) (*Document, error)
+	ListJobs(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
+	GetJob(ctx context.Context, in *GetJobRequest, opts ...grpc.CallOption) (*Document, error)
+	CancelJob(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	RetryJob(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	ListQueues(ctx context.Context, in *Empty, opts ...grpc.CallOption) (*Documents, error)
+	PutQueue(ctx context.Context, in *QueueRequest, opts ...grpc.CallOption) (*Empty, error)
+	RemoveQueue(ctx context.Context, in *QueueRequest, opts ...grpc.CallOption) (*Empty, error)
 	// Processes.
 	ListProcesses(ctx context.Context, in *ListProcessesRequest, opts ...grpc.CallOption) (*Documents, error)
 	GetProcess(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
@@ -1640,6 +1657,86 @@ func (c *controlClient) RunTimer(ctx context.Context, in *ObjectRequest, opts ..
 	return out, nil
 }
 
+func (c *controlClient) RunJob(ctx context.Context, in *RunJobRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_RunJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListJobs(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GetJob(ctx context.Context, in *GetJobRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) CancelJob(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_CancelJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RetryJob(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_RetryJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListQueues(ctx context.Context, in *Empty, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListQueues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PutQueue(ctx context.Context, in *QueueRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_PutQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RemoveQueue(ctx context.Context, in *QueueRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_RemoveQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) ListProcesses(ctx context.Context, in *ListProcessesRequest, opts ...grpc.CallOption) (*Documents, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
@@ -2570,6 +2667,15 @@ type ControlServer interface {
 	ListTimers(context.Context, *AppRequest) (*Documents, error)
 	SetTimer(context.Context, *SetTimerRequest) (*Document, error)
 	RunTimer(context.Context, *ObjectRequest) (*Documents, error)
+	// Jobs and their queues.
+	RunJob(context.Context, *RunJobRequest) (*Document, error)
+	ListJobs(context.Context, *AppRequest) (*Documents, error)
+	GetJob(context.Context, *GetJobRequest) (*Document, error)
+	CancelJob(context.Context, *ObjectRequest) (*Document, error)
+	RetryJob(context.Context, *ObjectRequest) (*Document, error)
+	ListQueues(context.Context, *Empty) (*Documents, error)
+	PutQueue(context.Context, *QueueRequest) (*Empty, error)
+	RemoveQueue(context.Context, *QueueRequest) (*Empty, error)
 	// Processes.
 	ListProcesses(context.Context, *ListProcessesRequest) (*Documents, error)
 	GetProcess(context.Context, *ObjectRequest) (*Document, error)
@@ -3030,6 +3136,30 @@ func (UnimplementedControlServer) SetTimer(context.Context, *SetTimerRequest) (*
 }
 func (UnimplementedControlServer) RunTimer(context.Context, *ObjectRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method RunTimer not implemented")
+}
+func (UnimplementedControlServer) RunJob(context.Context, *RunJobRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method RunJob not implemented")
+}
+func (UnimplementedControlServer) ListJobs(context.Context, *AppRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListJobs not implemented")
+}
+func (UnimplementedControlServer) GetJob(context.Context, *GetJobRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetJob not implemented")
+}
+func (UnimplementedControlServer) CancelJob(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelJob not implemented")
+}
+func (UnimplementedControlServer) RetryJob(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method RetryJob not implemented")
+}
+func (UnimplementedControlServer) ListQueues(context.Context, *Empty) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListQueues not implemented")
+}
+func (UnimplementedControlServer) PutQueue(context.Context, *QueueRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutQueue not implemented")
+}
+func (UnimplementedControlServer) RemoveQueue(context.Context, *QueueRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveQueue not implemented")
 }
 func (UnimplementedControlServer) ListProcesses(context.Context, *ListProcessesRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListProcesses not implemented")
@@ -5227,6 +5357,150 @@ func _Control_RunTimer_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_RunJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RunJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RunJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RunJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RunJob(ctx, req.(*RunJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListJobs(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetJob(ctx, req.(*GetJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_CancelJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).CancelJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_CancelJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).CancelJob(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RetryJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RetryJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RetryJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RetryJob(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListQueues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(Empty)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListQueues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListQueues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListQueues(ctx, req.(*Empty))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PutQueue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(QueueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PutQueue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PutQueue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PutQueue(ctx, req.(*QueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RemoveQueue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(QueueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RemoveQueue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RemoveQueue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RemoveQueue(ctx, req.(*QueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_ListProcesses_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListProcessesRequest)
 	if err := dec(in); err != nil {
@@ -7024,6 +7298,38 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RunTimer",
 			Handler:    _Control_RunTimer_Handler,
+		},
+		{
+			MethodName: "RunJob",
+			Handler:    _Control_RunJob_Handler,
+		},
+		{
+			MethodName: "ListJobs",
+			Handler:    _Control_ListJobs_Handler,
+		},
+		{
+			MethodName: "GetJob",
+			Handler:    _Control_GetJob_Handler,
+		},
+		{
+			MethodName: "CancelJob",
+			Handler:    _Control_CancelJob_Handler,
+		},
+		{
+			MethodName: "RetryJob",
+			Handler:    _Control_RetryJob_Handler,
+		},
+		{
+			MethodName: "ListQueues",
+			Handler:    _Control_ListQueues_Handler,
+		},
+		{
+			MethodName: "PutQueue",
+			Handler:    _Control_PutQueue_Handler,
+		},
+		{
+			MethodName: "RemoveQueue",
+			Handler:    _Control_RemoveQueue_Handler,
 		},
 		{
 			MethodName: "ListProcesses",

@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -15,7 +16,7 @@ const withJobs = shop + `jobs:
   fail: {service: web, command: [exit, "3"], tasks: 3, tries: 2}
   endless: {service: web, timeout: 1m}
 timers:
-  hourly: {schedule: "@hourly", job: say, parameters: {TEXT: a=b}}
+  often: {schedule: "*/5 * * * *", job: say, parameters: {TEXT: a=b}}
 `
 
 // job runs a job of the shop to its end, and returns it with its output.
@@ -28,12 +29,13 @@ func (r *rack) job(asked api.JobRequest, want api.JobStatus) (api.JobInfo, strin
 
 func (r *rack) jobEnds(id api.JobID, want api.JobStatus) (api.JobInfo, string) {
 	r.t.Helper()
-	out := r.jobOutput(api.LogQuery{Job: id, Follow: true})
-	j, err := r.WaitJob(r.ctx, "shop", id, nil)
+	ctx, cancel := context.WithTimeout(r.ctx, 5*time.Minute)
+	defer cancel()
+	j, err := r.WaitJob(ctx, "shop", id, nil)
 	if r.must(j, err); j.Status != want {
 		r.t.Fatalf("want %s: %+v", want, j)
 	}
-	return j, out
+	return j, r.jobOutput(api.LogQuery{Job: id})
 }
 
 func (r *rack) jobOutput(q api.LogQuery) (out string) {
@@ -72,13 +74,13 @@ func TestJobsOfTheManifest(t *testing.T) {
 		if j, _ := r.job(api.JobRequest{Name: "endless"}, api.JobFailed); !strings.Contains(j.Cause, "time limit") {
 			t.Errorf("a task that exits with 0 at its time limit: %+v", j)
 		}
-		r.must(r.RunTimer(r.ctx, "shop", "hourly"))
+		r.must(r.RunTimer(r.ctx, "shop", "often"))
 		if _, out := r.jobEnds("say", api.JobSucceeded); out != "0:a=b;" {
 			t.Errorf("the timer's job printed %q", out)
 		}
-		r.await("job of the timer", 2*time.Hour, func() bool {
+		r.await("job of the timer", 10*time.Minute, func() bool {
 			timers, err := r.Timers(r.ctx, "shop")
-			return err == nil && len(timers[0].Jobs) == 2 && timers[0].Jobs[0].Status == api.JobSucceeded
+			return err == nil && len(timers[0].Jobs) >= 2 && timers[0].Jobs[0].Status == api.JobSucceeded
 		})
 		r.refusesJob(api.JobRequest{Name: "sya"}, api.CodeNotFound, "it has: say, size")
 		r.refusesJob(api.JobRequest{Name: "say"}, api.CodeInvalid, "needs the parameter TEXT")

@@ -45,6 +45,17 @@ func (v *View) Builds(app api.AppName) iter.Seq[*api.Build] {
 	return v.buildsOf.Values(string(app) + "\x00")
 }
 
+// SourceBuilds is Builds without those that make the image of a job.
+func (v *View) SourceBuilds(app api.AppName) iter.Seq[*api.Build] {
+	return func(yield func(*api.Build) bool) {
+		for b := range v.Builds(app) {
+			if b.Options.Job == "" && !yield(b) {
+				return
+			}
+		}
+	}
+}
+
 // BuildsOpen iterates over the builds that have not ended.
 func (v *View) BuildsOpen() iter.Seq[*api.Build] { return table.Joined(v.buildsOpen, "", v.builds) }
 

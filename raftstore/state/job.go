@@ -109,6 +109,11 @@ func (cmd CreateJob) changeJobs(c *change) *api.Error {
 	if j.Spec.Tasks < 1 || j.Spec.Tasks > api.TasksMax {
 		return api.Errorf(api.CodeInvalid, "a job has 1 to %d tasks, not %d", api.TasksMax, j.Spec.Tasks)
 	}
+	if a, ok := c.App(j.App); ok && cmd.Build != nil && a.Pipeline != nil &&
+		(a.Pipeline.From != "" || a.Pipeline.Approval || a.Pipeline.Freeze.Holds(c.at)) {
+		return api.Errorf(api.CodeConflict, "app %s has gates, which new code must pass; "+
+			"add the job to the manifest and deploy it, or run it in another app", a.Name)
+	}
 	if cmd.Build != nil {
 		if err := c.createBuild(CreateBuild{Build: *cmd.Build}); err != nil {
 			return err
@@ -217,6 +222,8 @@ func (c *change) stopJob(id api.JobID, result api.JobStatus, cause string) {
 	if b, ok := c.Build(j.Build); ok && !b.Status.Ended() {
 		if p, ok := c.Process(b.Process); ok && p.Live() {
 			c.retire(p, "cancelled with job "+string(id))
+		} else if !ok {
+			c.endBuild(EndBuild{Build: b.ID, Failure: "cancelled with job " + string(id)})
 		}
 	}
 	c.event("job.stopping", j.App, string(id), cause)
@@ -307,11 +314,12 @@ func (c *change) startTimedJob(cmd RunTimer) *api.Error {
 	if !ok {
 		return api.NotFound("job", string(t.Job), nil)
 	}
-	if cmd.Replace {
-		c.stopJobs("the next run of timer "+string(t.Name)+" replaces it",
-			func(j *Job) bool { return j.App == cmd.App && j.Timer == t.Name })
-	}
 	j := NewJob(cmd.Job, cmd.App, spec, service)
 	j.Release, j.Timer, j.Author = cmd.Release, t.Name, c.actor
-	return CreateJob{Job: j}.changeJobs(c)
+	if err := (CreateJob{Job: j}).changeJobs(c); err != nil || !cmd.Replace {
+		return err
+	}
+	c.stopJobs("the next run of timer "+string(t.Name)+" replaces it",
+		func(old *Job) bool { return old.App == j.App && old.Timer == t.Name && old.ID != j.ID })
+	return nil
 }

@@ -90,7 +90,7 @@ func (c *change) startTask(j *Job, q *api.Queue, on api.Assign) string {
 		next.Task = j.Todo.Take()
 	}
 	p.Run = &api.RunSpec{Timeout: j.Spec.Timeout, Index: next.Task,
-		Task: &api.TaskRun{Job: j.ID, Try: next.Try, Interrupted: next.Interrupted}}
+		Task: &api.TaskRun{Job: j.ID, Try: next.Try, Interrupted: next.Interrupted, AtMostOnce: j.Spec.AtMostOnce}}
 	c.list(p, false)
 	c.reserve(p, 1)
 	j.Counts.Running++
@@ -161,7 +161,8 @@ func (c *change) failTask(j *Job, p *api.Process, unknown bool) {
 	case most != nil && j.Counts.Failed > *most:
 		c.stopJob(j.ID, api.JobFailed, fmt.Sprintf("maxFailed is %d, and %s", *most, j.failure()))
 	case len(j.Failed) > gapsMax:
-		c.stopJob(j.ID, api.JobFailed, "too many tasks fail: "+j.failure())
+		c.stopJob(j.ID, api.JobFailed, fmt.Sprintf(
+			"its failed tasks form more than %d ranges; slipway jobs retry runs them and the rest: %s", gapsMax, j.failure()))
 	}
 }
 

@@ -52,7 +52,7 @@ func (s *Secrets) ValuesOf(v *state.View, app api.AppName) ([]alerts.Value, erro
 		}
 		l.addRelease(&secrets)
 	}
-	for b := range v.Builds(app) { // the newest
+	for b := range v.SourceBuilds(app) { // the newest
 		secrets, err := s.Build(b)
 		if err != nil {
 			return nil, err

@@ -99,7 +99,7 @@ func (s *Server) returnsTo(v *state.View, a *api.App) (to string, ok bool) {
 		b, ok := v.Build(r.Build)
 		return s.argumentOfDevelop(b, ok)
 	}
-	for b := range v.Builds(a.Name) {
+	for b := range v.SourceBuilds(a.Name) {
 		return s.argumentOfDevelop(b, true)
 	}
 	_, to, _ = s.developers.of(a.Name) // there was no time for a build

@@ -40,6 +40,13 @@ func (s *Server) runJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo,
 	if j, ok := v.JobByKey(a.Name, asked.Key); ok {
 		return new(jobInfo(v, j)), nil
 	}
+	if asked.After != "" {
+		before, err := findJob(v, a, string(asked.After))
+		if err != nil {
+			return nil, err
+		}
+		asked.After = before.ID
+	}
 	req := s.request(ctx, r.GetRequestId())
 	var cmd state.CreateJob
 	if id := req.ids.Job(); asked.Image != "" || asked.Source != "" {

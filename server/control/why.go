@@ -140,7 +140,7 @@ func (w *whyBuilder) app(a *api.App) {
 		}
 	}
 	d, ok := w.view.Deployment(a.Deployment)
-	for b := range w.view.Builds(a.Name) { // the newest
+	for b := range w.view.SourceBuilds(a.Name) { // the newest
 		if b.Status == api.BuildFailed && (!ok || b.Created.After(d.Created)) {
 			w.build(b)
 		}

@@ -71,5 +71,7 @@ func (o *origin) addOwnImage(a *api.Assignment, j *state.Job) (err error) {
 	}
 	a.Spec, a.Image = j.Runs, build.Images[j.Runs.Name]
 	a.Env = environment(o.v, o.p, release, build, &j.Runs, o.secret.Env)
+	o.release, o.build, o.spec = release, build, &j.Runs
+	o.addAuthorities(a)
 	return nil
 }

@@ -124,7 +124,10 @@ func (s *trial) Spec(release api.ReleaseID, service api.ServiceName) (*api.Servi
 	}
 	spec := &api.ServiceSpec{Name: service, Pool: s.t.Pool}
 	if i, err := strconv.Atoi(string(service)); err == nil && i < len(s.t.Rooms) {
-		spec.Scale.Ask, spec.Devices = s.t.Rooms[i].Ask, s.t.Rooms[i].Devices
+		spec.Scale.Ask = s.t.Rooms[i].Ask
+		if of := s.t.Rooms[i].For; of != nil {
+			spec.Devices, spec.Constraints, spec.Platforms, spec.Batch = of.Devices, of.Constraints, of.Platforms, of.Batch
+		}
 	}
 	return spec, true
 }

@@ -138,11 +138,6 @@ func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
 	if err == nil && (dir != "" || f.Image != "") {
 		err = s.EnsureApp(ctx, rack, app)
 	}
-	if err == nil && f.After != "" && f.Key == "" { // it may be a name
-		var before api.JobInfo
-		before, err = rack.Job(ctx, app, f.After)
-		f.After = before.ID
-	}
 	if err == nil && dir != "" {
 		m := source.ManifestFile{Name: "Dockerfile", Text: "services: {job: {build: .}}"}
 		f.Source, err = source.Send(ctx, s.Shell, rack, app, dir, m, nil)

@@ -308,7 +308,7 @@ func TestOldAgentsGetNoTasks(t *testing.T) {
 
 func TestTasksCountTowardsTheQuota(t *testing.T) {
 	b := newBatch(t, 1, 1)
-	b.do(state.PutTeam{Team: api.Team{Name: "lab", Quota: api.Quota{CPU: new(api.MilliCPU(1000))}}})
+	b.do(state.PutTeam{Team: api.Team{Name: "lab", Quota: api.Quota{CPU: new(api.MilliCPU(1000))}}, New: true})
 	b.do(state.CreateApp{App: api.App{Name: "c", Team: "lab"}})
 	id := b.run("c", api.JobSpec{Tasks: 6}, 400, Tasks{Take: time.Minute})
 	b.Run(30 * time.Second)

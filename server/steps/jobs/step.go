@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// An app keeps its newest Kept jobs that have ended, for KeptFor.
-	Kept, KeptFor = 1000, 7 * 24 * time.Hour
+	// An app keeps the Kept jobs that have ended last, for KeptFor, and each for keptAtLeast.
+	Kept, KeptFor, keptAtLeast = 1000, 7 * 24 * time.Hour, time.Hour
 	// passMax is how many tasks one pass starts, so that services never wait long for the next. commandMax keeps
 	// entries of the log small.
 	passMax, commandMax = 5000, 1000
@@ -84,12 +84,12 @@ func Any(v *state.View) bool {
 func reap(v *state.View, ch state.Changes, now time.Time) (cmds []state.Command) {
 	var old []api.JobID
 	for _, a := range steps.Apps(v, state.Changes{All: ch.All, Apps: ch.Apps}) {
-		n := 0
-		for j := range v.Jobs(a.Name) {
-			if !j.Status.Ended() {
-				continue
-			}
-			if n++; n > Kept || now.Sub(j.Ended) >= KeptFor {
+		ended := slices.DeleteFunc(slices.Collect(v.Jobs(a.Name)), func(j *state.Job) bool { return !j.Status.Ended() })
+		if len(ended) > Kept {
+			slices.SortStableFunc(ended, func(a, b *state.Job) int { return b.Ended.Compare(a.Ended) })
+		}
+		for i, j := range ended {
+			if age := now.Sub(j.Ended); i >= Kept && age >= keptAtLeast || age >= KeptFor {
 				old = append(old, j.ID)
 			}
 		}
@@ -137,20 +137,27 @@ func ownWait(j *state.Job, started int) api.JobWait {
 	return api.JobWait{Kind: api.WaitPause, Text: "tasks that have failed pause before their next try"}
 }
 
-// Admitted returns the jobs whose tasks lack only a node, each with as many Ready as its queue and its team admit.
-func Admitted(v *state.View, now time.Time) []*scheduler.Work {
+// Admitted returns the jobs whose tasks lack only a node, each with as many Ready as its queue and its team admit. Those
+// that the present nodes could take come first.
+func Admitted(v *state.View, now time.Time) (admitted []*scheduler.Work) {
 	open := slices.Collect(v.JobsOpen())
 	work := workOf(v, open, now)
-	for i, w := range work {
-		if kind := open[i].Wait.Kind; kind != api.WaitRoom && kind != api.WaitNode {
-			w.Ready = 0
-		}
-		for _, l := range w.Limits {
-			w.Ready = min(w.Ready, l.Admits())
-		}
-		for _, l := range w.Limits {
-			l.Take(w.Ready)
+	for _, kind := range []api.WaitKind{api.WaitRoom, api.WaitNode} {
+		for i, w := range work {
+			if open[i].Wait.Kind != kind {
+				continue
+			}
+			for _, l := range w.Limits {
+				w.Ready = min(w.Ready, l.Admits())
+			}
+			if w.Ready <= 0 {
+				continue
+			}
+			for _, l := range w.Limits {
+				l.Take(w.Ready)
+			}
+			admitted = append(admitted, w)
 		}
 	}
-	return slices.DeleteFunc(work, func(w *scheduler.Work) bool { return w.Ready <= 0 })
+	return admitted
 }

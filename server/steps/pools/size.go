@@ -119,7 +119,7 @@ func (s *step) rooms(c count) (out []Room) {
 	}
 	for _, w := range jobs.Admitted(s.v, s.Now) {
 		if w.Spec.PoolName() == s.f.Pool && !w.Spec.LendsVolumes() {
-			out = append(out, Room{Ask: w.Spec.Scale.Ask, Count: min(w.Ready, tasksMax), Devices: w.Spec.Devices})
+			out = append(out, Room{Ask: w.Spec.Scale.Ask, Count: min(w.Ready, tasksMax), For: w.Spec})
 		}
 	}
 	if s.f.Headroom == 0 || c.like == nil {

@@ -59,9 +59,10 @@ type Trial struct {
 
 // Room is room for some processes.
 type Room struct {
-	Ask     api.Amount
-	Devices []api.DeviceAsk
-	Count   int
+	Ask api.Amount
+	// For is what the processes run as, if not every node can take them; otherwise nil.
+	For   *api.ServiceSpec
+	Count int
 }
 
 // Call is what to ask the provider for.
