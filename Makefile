@@ -269,6 +269,17 @@ teams: node
 	$(GO) test -count=1 -run TestLinkLocalAddressesAreClosed ./agent/network
 	$(GO) test -count=1 -timeout 30m -v -run TestTeams ./e2e/cluster -args -teams
 
+## nomad: three job files run on Nomad, from conda-forge, with Debian's Docker, which is only unpacked; then they are
+##     imported, and must give the same results on a rack
+.PHONY: nomad
+nomad: node bin/tools/nomad
+	scripts/docker.sh bin/tools/docker
+	$(GO) test -count=1 -timeout 30m -v ./e2e/peers -args -tools $(CURDIR)/bin/tools
+
+bin/tools/nomad:
+	@command -v micromamba >/dev/null || { echo "install micromamba, or put Nomad at $@/bin/nomad"; exit 1; }
+	micromamba create -q -y -p $(CURDIR)/$@ --override-channels -c conda-forge nomad=1.11.3
+
 ## quotas: storage as a limit on ext4 and XFS, in a small virtual machine; a minute
 quotas:
 	@scripts/install.sh qemu-system-x86_64 mkfs.ext4 mkfs.xfs cpio busybox

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
+	"slipway/api"
 	"slipway/manifest/cron"
 	"slipway/manifest/values"
 )
@@ -12,10 +14,8 @@ import (
 // The tries of a batch task in Nomad, after the first: on its node, and on others.
 const defaultRestarts, defaultReschedules = 3, 1
 
-const (
-	triesMax   = 100
-	timeoutMax = 7 * day // Nomad has no limit by default
-)
+// timeoutMax is the longest try, in seconds. Nomad has no limit by default.
+const timeoutMax = int64(api.TaskTimeoutMax / time.Second)
 
 // parameters returns the variables that have the parameters of the job. They keep the names that they have in Nomad.
 func (t *task) parameters() (names []string) {
@@ -34,10 +34,10 @@ func (t *task) writeJob() {
 	job := t.top.Table("jobs").Table(t.name)
 	job.Text("service", t.name)
 	job.Some("parameters", t.declareParameters())
-	job.Number("tasks", t.number(t.group.get("count"), 1, 1_000_000, 1))
-	restarts := t.number(t.setting("restart", "attempts"), 0, triesMax, defaultRestarts)
-	reschedules := t.number(t.setting("reschedule", "attempts"), 0, triesMax, defaultReschedules)
-	job.Number("tries", min(triesMax, (restarts+1)*(reschedules+1)))
+	job.Number("tasks", t.number(t.group.get("count"), 1, api.TasksMax, 1))
+	restarts := t.number(t.setting("restart", "attempts"), 0, api.TriesMax, defaultRestarts)
+	reschedules := t.number(t.setting("reschedule", "attempts"), 0, api.TriesMax, defaultReschedules)
+	job.Number("tries", min(api.TriesMax, (restarts+1)*(reschedules+1)))
 	job.Number("timeout", cmp.Or(t.seconds(t.group.get("max_run_duration"), timeoutMax, 0), timeoutMax))
 	if !t.writeTimers(t.job.block("periodic")) {
 		t.app.Jobs = append(t.app.Jobs, t.name)

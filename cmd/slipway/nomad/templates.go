@@ -36,8 +36,12 @@ func (t *task) readTemplate(n *node) error {
 		return errors.New("it needs data and a destination that are known now; a file of your source can be under configs")
 	}
 	fromFile := false
+	left, right := t.text(n.get("left_delimiter")), t.text(n.get("right_delimiter"))
 	text := t.replace(data.take().value, func(ref reference) string {
 		private := strings.HasPrefix(destination, "/secrets/") || strings.Contains(ref.Value, "PRIVATE KEY")
+		if !ref.file && strings.Contains(ref.Value, cmp.Or(left, "{{")) {
+			data.change("%s has actions of a template, which are NOT carried out", ref.From)
+		}
 		if !ref.file || private && !r.isEnv && !strings.Contains(ref.Value, "{{") {
 			return t.mark(ref)
 		}
@@ -45,7 +49,6 @@ func (t *task) readTemplate(n *node) error {
 		return ref.Value
 	})
 	parsed := &tree.Tree{Mode: tree.SkipFuncCheck}
-	left, right := t.text(n.get("left_delimiter")), t.text(n.get("right_delimiter"))
 	if _, err := parsed.Parse(text, left, right, map[string]*tree.Tree{}); err != nil {
 		return errors.New("its data is no valid template")
 	}

@@ -1,0 +1,79 @@
+package peers
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"slipway/e2e/await"
+)
+
+// Docker is a dockerd. It publishes ports with its proxy, and leaves the firewall alone.
+type Docker struct {
+	*Machine
+	socket string
+}
+
+// StartDocker starts dockerd, and waits until it answers.
+func (m *Machine) StartDocker() *Docker {
+	m.t.Helper()
+	d := &Docker{m, "unix://" + m.Dir() + "/docker.sock"}
+	m.daemon("docker/usr/sbin/dockerd", "--config-file", m.write("docker.json", fmt.Sprintf(
+		`{"hosts": [%q], "data-root": %q, "deprecated-key-path": %q, "iptables": false, "ip-masq": false}`,
+		d.socket, m.Dir()+"/docker", m.Dir()+"/docker.key")))
+	await.For(m.t, "an answer of dockerd", time.Minute, func() (string, bool) {
+		out, err := d.Run("version")
+		return out, err == nil
+	})
+	return d
+}
+
+// Run runs the CLI of Docker, and returns what it prints.
+func (d *Docker) Run(args ...string) (string, error) {
+	return d.run("docker/usr/bin/docker", append([]string{"--host", d.socket}, args...)...)
+}
+
+// Load gives Docker an image, through a file.
+func (d *Docker) Load(tag string, image v1.Image) {
+	d.t.Helper()
+	file := filepath.Join(d.Dir(), "image.tar")
+	ref, err := name.NewTag(tag)
+	if err == nil {
+		image, err = withGzip(image)
+	}
+	if err == nil {
+		err = tarball.WriteToFile(file, ref, image)
+	}
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	if out, err := d.Run("load", "--input", file); err != nil {
+		d.t.Fatalf("docker load: %v\n%s", err, out)
+	}
+}
+
+// withGzip returns an image in one layer that is compressed with gzip. Debian's Docker reads no zstd.
+func withGzip(image v1.Image) (v1.Image, error) {
+	config, err := image.ConfigFile()
+	if err != nil {
+		return nil, err
+	}
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return mutate.Extract(image), nil })
+	if err != nil {
+		return nil, err
+	}
+	bare, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
+		Architecture: config.Architecture, OS: config.OS, Config: config.Config, RootFS: v1.RootFS{Type: "layers"},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return mutate.AppendLayers(bare, layer)
+}
