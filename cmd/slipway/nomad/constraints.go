@@ -22,6 +22,8 @@ var operators = map[string]string{
 	"set_contains_any": "contains_any",
 }
 
+const seeQueues = "it does not hold for jobs; a queue has a priority, and a limit for each node"
+
 func (t *task) writePlacement() {
 	if pool := t.job.get("node_pool"); t.peek(pool) == "all" {
 		pool.leave("a service runs in one pool")
@@ -30,7 +32,11 @@ func (t *task) writePlacement() {
 	} else if pool != nil {
 		t.copy(pool, t.out, "pool", values.PoolName)
 	}
-	if priority := t.number(t.job.get("priority"), 1, 100, 50); priority != 50 {
+	if t.isBatch() && t.peek(t.job.get("priority")) == "50" {
+		t.job.get("priority").ignore("it is the default")
+	} else if t.isBatch() {
+		t.job.get("priority").leave(seeQueues)
+	} else if priority := t.number(t.job.get("priority"), 1, 100, 50); priority != 50 {
 		t.out.Number("priority", priority)
 	}
 	levels := []*node{t.job, t.group.node}
@@ -83,6 +89,9 @@ func (t *task) writeCondition(n *node, key string) {
 	case operator == api.DistinctHosts && wanted[0] == "false":
 		n.ignore("it is switched off")
 		return
+	case t.isBatch() && (operator == api.DistinctHosts || operator == api.DistinctProperty):
+		n.leave(seeQueues)
+		return
 	case operator == api.DistinctHosts:
 		value.change("no two copies of a release share a node")
 		wanted[0] = ""
@@ -112,6 +121,10 @@ func (t *task) writeCondition(n *node, key string) {
 }
 
 func (t *task) writeSpread(n *node) {
+	if t.isBatch() {
+		n.leave(seeQueues)
+		return
+	}
 	name := t.attribute(n.get("attribute"))
 	if name == "" {
 		n.leave("a node has no such attribute; give your nodes a label, and write it under spread")

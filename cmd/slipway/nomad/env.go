@@ -52,6 +52,11 @@ func (t *task) counterpart(name string) string {
 	case name == "NOMAD_ALLOC_INDEX" && t.isBatch():
 		return "SLIPWAY_TASK"
 	}
+	for _, parameter := range t.parameters() { // Nomad has each in upper case too
+		if parameter != name && strings.ToUpper(parameter) == name {
+			return parameter
+		}
+	}
 	return ""
 }
 
@@ -166,6 +171,10 @@ func (t *task) writeCommand() {
 	if len(all) > 2 && strings.HasSuffix(path.Base(all[0]), "sh") && shellFlags.MatchString(all[1]) {
 		script = 2
 	}
+	if script >= 0 && t.isLate(all[script]) {
+		cmp.Or(t.config.get("args"), t.config.get("entrypoint")).change(
+			"the script reads a parameter or an ID as a variable, so not between single quotes")
+	}
 	needsShell := len(exports) > 0
 	for i, word := range all {
 		needsShell = needsShell || i != script && t.isLate(word)
@@ -177,6 +186,10 @@ func (t *task) writeCommand() {
 			"and variables that have them are not set; write command")
 	case needsShell:
 		program.change("sh starts it, to put in what only the process knows; the image must have sh")
+		if len(entrypoint) == 0 {
+			program.change("if the image has an ENTRYPOINT that does not just run its arguments, write that as entrypoint " +
+				"into the job file, and import it again")
+		}
 		if command = t.throughShell(exports, all, script); len(entrypoint) > 0 {
 			entrypoint, command = command[:1], command[1:]
 		}
@@ -199,7 +212,11 @@ var (
 
 // lateExports returns NAME=VALUE for the variables that only a shell can set, as marked texts.
 func (t *task) lateExports() (all []string) {
-	for _, name := range []string{"NOMAD_ALLOC_ID", "NOMAD_ALLOC_INDEX"} {
+	names := []string{"NOMAD_ALLOC_ID", "NOMAD_ALLOC_INDEX"}
+	for _, parameter := range t.parameters() {
+		names = append(names, strings.ToUpper(parameter))
+	}
+	for _, name := range names {
 		if other := t.counterpart(name); other != "" && t.mentions(name) > 0 {
 			all = append(all, name+"="+t.mark(reference{Variable: Variable{Name: other}, late: true}))
 		}

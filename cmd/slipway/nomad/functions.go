@@ -4,9 +4,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -37,8 +39,11 @@ func (e *evaluator) functions(marked bool) map[string]function.Function {
 		"sort": stdlib.SortFunc, "values": stdlib.ValuesFunc, "zipmap": stdlib.ZipmapFunc,
 
 		"csvdecode": stdlib.CSVDecodeFunc, "jsondecode": stdlib.JSONDecodeFunc, "jsonencode": stdlib.JSONEncodeFunc,
-		"can": tryfunc.CanFunc, "try": tryfunc.TryFunc,
 	}
+	for name, f := range all {
+		all[name] = e.limited(name, f)
+	}
+	all["can"], all["try"] = tryfunc.CanFunc, tryfunc.TryFunc
 	for name, f := range map[string]func(string) (string, error){
 		"basename":     func(s string) (string, error) { return path.Base(s), nil },
 		"dirname":      func(s string) (string, error) { return path.Dir(s), nil },
@@ -60,6 +65,65 @@ func (e *evaluator) functions(marked bool) map[string]function.Function {
 		})
 	}
 	return all
+}
+
+// limited returns a function whose result counts towards the work. It does not begin one that could be far too large.
+func (e *evaluator) limited(name string, f function.Function) function.Function {
+	return function.New(&function.Spec{
+		Params: f.Params(), VarParam: f.VarParam(), Type: f.ReturnTypeForValues,
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			if growth(name, args) > workMax {
+				e.work = workMax
+				e.spend(cty.True)
+			}
+			if e.failed != nil {
+				return cty.NilVal, e.failed
+			}
+			result, err := f.Call(args)
+			if err == nil {
+				e.spend(result)
+			}
+			return result, err
+		},
+	})
+}
+
+var hugeWidth = regexp.MustCompile(`%[^%a-zA-Z]*\d{4}`)
+
+// growth returns how many bytes a function may add to its arguments, at most.
+func growth(name string, args []cty.Value) float64 {
+	var texts [3]string
+	var values, bytes float64
+	for i, a := range args {
+		if i < len(texts) && isText(a) {
+			texts[i] = a.AsString()
+		}
+		_ = cty.Walk(a, func(_ cty.Path, v cty.Value) (bool, error) { // which returns no error
+			if values++; isText(v) {
+				bytes += float64(len(v.AsString()))
+			}
+			return true, nil
+		})
+	}
+	switch name {
+	case "indent":
+		if args[0].IsKnown() {
+			spaces, _ := args[0].AsBigFloat().Float64()
+			return spaces * float64(1+strings.Count(texts[1], "\n"))
+		}
+	case "replace":
+		return float64(strings.Count(texts[0], texts[1])) * float64(len(texts[2]))
+	case "regex_replace":
+		return float64(1+len(texts[0])) * float64(len(texts[2]))
+	case "join":
+		return values * float64(len(texts[0]))
+	case "format", "formatlist":
+		if hugeWidth.MatchString(texts[0]) {
+			return math.Inf(1)
+		}
+		return float64(strings.Count(texts[0], "%")) * (bytes + 1000*values)
+	}
+	return 0
 }
 
 // locate returns the path that a name in the job file means: from its directory, or else from the current one.

@@ -66,10 +66,15 @@ func parseHCL(file File, o Options, m *marks) (*node, error) {
 		return nil, err
 	}
 	s = e.locals(body, s)
+	root := &node{shape: block}
 	body.Blocks = slices.DeleteFunc(body.Blocks, func(b *hclsyntax.Block) bool {
-		return b.Type == "variable" || b.Type == "variables" || b.Type == "locals"
+		declares := b.Type == "variable" || b.Type == "variables" || b.Type == "locals"
+		if declares {
+			root.children = append(root.children, unread(b)...)
+		}
+		return declares
 	})
-	root := &node{shape: block, children: e.body(body, s)}
+	root.children = append(root.children, e.body(body, s)...)
 	return root, e.failed
 }
 

@@ -144,8 +144,13 @@ func (t *task) bind(n *node, source, target string, readOnly bool) (isVolume boo
 	return false
 }
 
-// bindFiles mounts the templates at or below a path once more, and reports whether there are any.
+// bindFiles mounts the templates at or below a path once more, and reports whether there are any. A directory hides
+// that of the image, and is writable.
 func (t *task) bindFiles(source, target string) (found bool) {
+	below := func(f file) bool { return strings.HasPrefix(f.path, source+"/") }
+	if slices.ContainsFunc(t.files, below) && t.claim(target) {
+		t.emptyDir(source, target, 0)
+	}
 	for i, f := range t.files {
 		if rest, ok := strings.CutPrefix(f.path+"/", source+"/"); ok {
 			found = t.mountFile(&t.files[i], path.Join(target, rest)) || found
@@ -196,6 +201,16 @@ func (t *task) volume(n *node, source, wish, target string, readOnly bool) {
 	}
 	t.out.Add("volumes", draft.Scalar(entry))
 	n.change("it is the volume %s, which begins WITHOUT your data; see slipway cp", v.name)
+	switch count := t.peek(t.group.get("count")); {
+	case count == "" || count == "0" || count == "1" || t.kind == "system" || t.hook == "prestart":
+	case t.isBatch():
+		n.change("all tasks share it, and run on its node")
+	case !readOnly:
+		t.out.Flag("stateful", true)
+		n.change("each copy has its own, as on nodes of Nomad; for one that all share on one node, remove stateful")
+	default:
+		n.change("unless the service is stateful, all copies share it, and run on its node")
+	}
 }
 
 // shareVolumes declares the volumes that several services have.

@@ -132,6 +132,9 @@ func TestBadInput(t *testing.T) {
 		{env(strings.Repeat("[", 1000)), "more than 64 levels"},
 		{env("1e999999999"), "digits in a number"},
 		{env(`[for a in range(999): [for b in range(999): [for c in range(999): c]]]`), "compute more than"},
+		{env(`indent(30000000000, "a\nb")`), "compute more than"},
+		{env(`format("%9999999999s", "")`), "compute more than"},
+		{env(strings.Repeat("replace(", 9) + `"a"` + strings.Repeat(`, "", format("%999s", ""))`, 9)), "compute more than"},
 		{withTask("", doubling+"}"), "compute more than"},
 		{File{Text: strings.Repeat("#", 1<<20+1)}, "larger than"},
 		{File{Text: "job \"j\" {\n task \"t\" { driver = \"exec\" }\n}"}, "no task can run on a rack"},
@@ -258,7 +261,7 @@ func TestRoutes(t *testing.T) {
 	for tags, want := range map[string]string{
 		on + router + "rule=Host(`a.example`)\", " + router + "middlewares=login\"": "internal a.example",
 		``:                                     "internal",
-		on:                                     "public",
+		on:                                     "internal",
 		router + "rule=Host(`a.example`)\"":    "internal",
 		`"urlprefix-a.example/"`:               "public a.example",
 		`"urlprefix-/api strip=/api"`:          "public /api",
@@ -277,6 +280,38 @@ func TestRoutes(t *testing.T) {
 		domains := len(words) == 1 != strings.Contains(app.Manifest, "domain: ["+strings.Join(words[1:], ", ")+"]")
 		if m.Services[0].Spec.Routed() != (words[0] == "public") || !domains {
 			t.Errorf("%s: want %s, got:\n%s", tags, want, app.Manifest)
+		}
+	}
+}
+
+// TestDifferencesAreTold: where a rack does otherwise than Nomad, the manifest or its comments have it.
+func TestDifferencesAreTold(t *testing.T) {
+	const batch = "type = \"batch\"\nparameterized { meta_optional = [\"size\"] }\nmeta { size = 800 }"
+	route := func(path, prefixes, used string) string {
+		return "service {\nport = 80\ntags = [\"traefik.enable=true\", \"traefik.http.routers.r.rule=PathPrefix(`" + path +
+			"`)\", \"traefik.http.middlewares.m.stripprefix.prefixes=" + prefixes + "\", \"" + used + "\"]\n}"
+	}
+	const used = "traefik.http.routers.r.middlewares=m@consul"
+	for _, c := range []struct{ job, group, config, after, want, not string }{
+		{group: "count = 3", config: `volumes = ["/srv/db:/db"]`, want: "stateful: true"},
+		{config: `volumes = ["/srv/db:/db"]`, want: "WITHOUT your data", not: "stateful"},
+		{group: "network {\nport \"db\" { static = 5432 }\n}", want: "OPEN on all networks"},
+		{group: route("/api", "/api", used), want: "stripPrefix: true"},
+		{group: route("/api/v1", "/api", used), want: "NO prefix is removed", not: "stripPrefix: true"},
+		{group: route("/api", "/api", "other"), want: "domain: [/api]", not: "stripPrefix: true"},
+		{job: batch + "\npriority = 70", want: "priority, left out", not: "priority: 70"},
+		{job: batch, group: "constraint { distinct_hosts = true }", want: "constraint, left out"},
+		{job: batch, config: "command = \"a\"\nargs = [NOMAD_META_SIZE]", want: "NOMAD_META_SIZE=$${NOMAD_META_size}"},
+		{job: batch, config: "command = \"a\"\nargs = [NOMAD_META_size]", want: "ENTRYPOINT"},
+		{job: batch, config: "command = \"sh\"\nargs = [\"-c\", NOMAD_META_size]", want: "single quotes"},
+		{after: "variable \"v\" {\ndefault = 1\nvalidation {}\n}", want: "validation, left out"},
+	} {
+		text := fmt.Sprintf("job \"j\" {\n%s\ngroup \"g\" {\n%s\ntask \"t\" {\ndriver = \"docker\"\n"+
+			"config {\nimage = \"a\"\n%s\n}\n}\n}\n}\n%s\n", c.job, c.group, c.config, c.after)
+		app := mustRead(t, File{"job.hcl", text}, Options{})
+		_, err := load(app)
+		if err != nil || !strings.Contains(app.Manifest, c.want) || c.not != "" && strings.Contains(app.Manifest, c.not) {
+			t.Errorf("%+v: %v\n%s", c, err, app.Manifest)
 		}
 	}
 }

@@ -140,7 +140,7 @@ func (t *task) writeNetwork() {
 		return
 	}
 	var aliases []string
-	r, services := &routes{task: t}, t.services()
+	r, services := &routes{task: t, strips: map[*node][]string{}}, t.services()
 	for _, s := range services {
 		shorthands := strings.NewReplacer("${JOB}", t.job.label, "${TASKGROUP}", t.group.label, "${TASK}", t.node.label)
 		if name := shorthands.Replace(t.fixed(s.get("name"))); !values.LooseHost(name) {
@@ -180,6 +180,7 @@ func (t *task) writePorts(main int64) {
 		case p.static != 0 && network != nil:
 			p.get("static").leave("hostPorts would open it on all networks of the node")
 		case p.static != 0:
+			p.get("static").change("it is OPEN on all networks of the node, for TCP and UDP; other services need no hostPorts")
 			for _, protocol := range []string{"tcp", "udp"} {
 				row := t.out.Row("hostPorts")
 				row.Number("host", p.static)

@@ -93,10 +93,11 @@ var reasons = []struct {
 	{NoEffect, "change_mode change_signal change_script splay template.wait vault_grace error_on_missing_key template.once",
 		"a new value is a new release, which replaces the copies"},
 	{NoEffect, "mbits iops resources.disk ephemeral_disk.size", "it is not reserved"},
-	{NoEffect, "ui leader attachment_mode access_mode propagation_mode bind_options volume.type", "a rack has no use for it"},
+	{NoEffect, "ui description leader attachment_mode access_mode propagation_mode bind_options volume.type", "a rack has no use for it"},
 	{NoEffect, "status status_description version stable stop submit_time create_index modify_index job_modify_index " +
 		"nomad_token_id", "it is the state of the job in Nomad"},
 	{LeftOut, "vault identity identities", "a process gets no token; give secrets to the app with slipway env set"},
+	{LeftOut, "validation", "the import does not check the values of variables"},
 	{LeftOut, "artifact", "nothing is downloaded for a process; put it into the image, or write an initContainer"},
 	{LeftOut, "connect", "a rack has no mesh; services reach each other as SERVICE and SERVICE.APP"},
 	{LeftOut, "canary canary_tags canary_meta", "it counts copies; deployment.canary has shares of the clients"},

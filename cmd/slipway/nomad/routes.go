@@ -1,6 +1,7 @@
 package nomad
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,8 +14,8 @@ type routes struct {
 	*task
 	port    int64
 	domains []string
-	strip   bool
-	closed  bool // a tag may keep strangers out, and is not taken
+	strips  map[*node][]string // the prefixes that tags remove
+	closed  bool               // a tag may keep strangers out, and is not taken
 }
 
 var (
@@ -40,7 +41,7 @@ func (r *routes) read(service *node) {
 			enabled = tag
 		}
 	}
-	routed := enabled != nil
+	routed, before := enabled != nil, len(r.domains)
 	for _, tag := range tags {
 		switch text := r.fixed(tag); {
 		case !strings.HasPrefix(text, "urlprefix-") && !strings.HasPrefix(text, "traefik."):
@@ -54,6 +55,9 @@ func (r *routes) read(service *node) {
 		case tag != enabled:
 			r.traefik(tag, text, plain)
 		}
+	}
+	if enabled != nil && len(r.domains) == before && !r.closed {
+		enabled.leave("without a rule Traefik has no public name for it; to give it one, write port, and remove internal")
 	}
 	if routed && p != nil && p.owner == r.task && (r.port == 0 || r.port == p.to) {
 		r.port = p.to
@@ -90,8 +94,11 @@ func (r *routes) traefik(tag *node, text string, plain []string) {
 	case setting == "tls" && strings.HasSuffix(key, ".options"):
 		r.close(tag, "an option of TLS")
 	case plainMiddleware.MatchString(key) && strings.HasSuffix(key, ".stripprefix.prefixes"):
-		r.strip = true
-		tag.change("the router removes the path that is in domain")
+		if r.uses(plainMiddleware.FindStringSubmatch(key)[1]) {
+			r.strips[tag] = strings.Split(strings.ReplaceAll(value, " ", ""), ",")
+		} else {
+			tag.ignore("no router has this middleware")
+		}
 	case slices.Contains([]string{"middlewares", "entrypoints", "tls", "service"}, setting),
 		plainMiddleware.MatchString(key):
 		tag.ignore("the router has HTTP and HTTPS, redirects to HTTPS, and gets certificates")
@@ -131,7 +138,9 @@ func (r *routes) fabio(tag *node, text string) bool {
 		tag.leave("it has no host and path that a domain can have")
 		return false
 	}
-	r.strip = r.strip || len(words) > 1
+	if len(words) > 1 {
+		r.strips[tag] = []string{"/" + path}
+	}
 	return true
 }
 
@@ -154,15 +163,39 @@ func (r *routes) add(domains ...string) bool {
 	return true
 }
 
-func (r *routes) public() bool { return r.port != 0 && !r.closed }
+func (r *routes) public() bool { return r.port != 0 && len(r.domains) > 0 && !r.closed }
 
 // write writes the routes, and returns their port; 0 if there are none.
 func (r *routes) write() int64 {
 	if r.port != 0 {
 		r.out.Some("domain", r.domains)
 	}
-	if r.strip && slices.ContainsFunc(r.domains, func(d string) bool { return strings.Contains(d[:len(d)-1], "/") }) {
-		r.out.Table("http").Flag("stripPrefix", true)
+	paths, prefixes := map[string]bool{}, map[string]bool{}
+	for _, domain := range r.domains {
+		if _, path, _ := strings.Cut(domain, "/"); path != "" {
+			paths[path] = true
+		}
+	}
+	for _, some := range r.strips {
+		for _, prefix := range some {
+			prefixes[strings.Trim(prefix, "/")] = true
+		}
+	}
+	for tag := range r.strips {
+		if maps.Equal(paths, prefixes) {
+			r.out.Table("http").Flag("stripPrefix", true)
+		} else {
+			tag.change("NO prefix is removed: http.stripPrefix removes the whole path of each domain")
+		}
 	}
 	return r.port
+}
+
+// uses reports whether a router of the task has a middleware.
+func (r *routes) uses(middleware string) (found bool) {
+	list := regexp.MustCompile(`(?i)\.middlewares *=(.*[, ])?` + regexp.QuoteMeta(middleware) + `([@, ]|$)`)
+	for _, service := range r.services() {
+		service.get("tags").walk(func(tag *node) { found = found || tag.taken && list.MatchString(r.fixed(tag)) })
+	}
+	return found
 }

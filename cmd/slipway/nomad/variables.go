@@ -35,6 +35,19 @@ func declarations(body *hclsyntax.Body) map[string]declared {
 	return all
 }
 
+// unread returns the parts of a block with variables or locals that say nothing about their values.
+func unread(b *hclsyntax.Block) (all []*node) {
+	for _, a := range attributes(b.Body) {
+		if b.Type == "variable" && !slices.Contains([]string{"type", "default", "sensitive"}, a.Name) {
+			all = append(all, &node{name: a.Name, line: a.SrcRange.Start.Line, end: a.SrcRange.End.Line})
+		}
+	}
+	for _, child := range b.Body.Blocks {
+		all = append(all, &node{name: child.Type, line: child.TypeRange.Start.Line, end: child.Range().End.Line})
+	}
+	return all
+}
+
 // variables returns a scope with var. It is an error if one has no value, as in Nomad.
 func (e *evaluator) variables(body *hclsyntax.Body, s scope, o Options) (scope, error) {
 	fromFiles, err := e.varFiles(o.VarFiles)

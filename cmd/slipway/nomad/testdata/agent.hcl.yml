@@ -7,6 +7,7 @@
 # The app needs REGISTRY_PASSWORD: the password under auth.
 # Line 8, attribute, changed: your nodes need the label rack.
 # Line 16-19, constraint, left out: a node has no such attribute; give your nodes a label, and write it under constraints.
+# Line 28, static, changed: it is OPEN on all networks of the node, for TCP and UDP; other services need no hostPorts.
 # Line 30, static, left out: hostPorts would open it on all networks of the node.
 # Line 31, host_network, left out: a port is in the network of the rack.
 # Line 38, weather, left out: the import does not know it here, or another line replaces it.

@@ -2,6 +2,7 @@
 # Line 6, meta_required, changed: it is the parameter NOMAD_META_customer.
 # Line 7, meta_optional, changed: it is the parameter NOMAD_META_format.
 # Line 30, command, changed: sh starts it, to put in what only the process knows; the image must have sh.
+# Line 30, command, changed: if the image has an ENTRYPOINT that does not just run its arguments, write that as entrypoint into the job file, and import it again.
 services:
   report:
     image: busybox:1

@@ -42,6 +42,7 @@ services:
       - {id: site-a-txt, dir: /www, filename: a.txt}
       - {id: site-b-txt, dir: /www, filename: b.txt}
     volumeOptions:
+      - {emptyDir: {id: local-pages, mountPath: /www}}
       - {emptyDir: {id: local, mountPath: /local}}
       - {emptyDir: {id: alloc, mountPath: /alloc}}
       - {emptyDir: {id: alloc-data, mountPath: /alloc/data}}
