@@ -210,7 +210,6 @@ func onRack(t *testing.T) (o outcome) {
 		answer.Body.Close()
 		*to = string(page)
 	}
-	t.Logf("the site: %+v", o)
 	deploy("report")
 	deploy("nightly")
 	r.Must("jobs", "run", "report", "NOMAD_META_customer="+customer, "-a", "report")

@@ -299,6 +299,8 @@ func TestDifferencesAreTold(t *testing.T) {
 		{group: route("/api", "/api", used), want: "stripPrefix: true"},
 		{group: route("/api/v1", "/api", used), want: "NO prefix is removed", not: "stripPrefix: true"},
 		{group: route("/api", "/api", "other"), want: "domain: [/api]", not: "stripPrefix: true"},
+		{job: "task \"db\" {\ndriver = \"docker\"\nconfig { image = \"b\" }\n}", group: `service { name = "db" }`, want: "name, left out"},
+		{config: "privileged = true", want: "--allow-privileged"},
 		{job: batch + "\npriority = 70", want: "priority, left out", not: "priority: 70"},
 		{job: batch, group: "constraint { distinct_hosts = true }", want: "constraint, left out"},
 		{job: batch, config: "command = \"a\"\nargs = [NOMAD_META_SIZE]", want: "NOMAD_META_SIZE=$${NOMAD_META_size}"},

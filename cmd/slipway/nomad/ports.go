@@ -145,6 +145,8 @@ func (t *task) writeNetwork() {
 		shorthands := strings.NewReplacer("${JOB}", t.job.label, "${TASKGROUP}", t.group.label, "${TASK}", t.node.label)
 		if name := shorthands.Replace(t.fixed(s.get("name"))); !values.LooseHost(name) {
 			s.get("name").leave("it is no host name")
+		} else if name != t.name && t.names["service "+strings.ToLower(name)] {
+			s.get("name").leave("another service of the app has this name; this one is %s", t.name)
 		} else if aliases = appendNew(aliases, name); t.peek(s.get("provider")) != "nomad" {
 			aliases = appendNew(aliases, name+".service.consul")
 		}

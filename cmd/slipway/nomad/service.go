@@ -53,6 +53,9 @@ func (t *task) writeContainer() {
 			out.Flag(key, true)
 		}
 	}
+	if out.Has("privileged") {
+		config.get("privileged").change("only a rack with --allow-privileged runs it, and slipway validate refuses it")
+	}
 	if t.flag(config.get("readonly_rootfs")) {
 		out.Table("securityContext").Flag("readOnlyRootFilesystem", true)
 	}
