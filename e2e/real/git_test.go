@@ -391,9 +391,9 @@ func TestGitMask(t *testing.T) {
 	f := startForge(t, "postgres")
 	f.addHost("1s")
 	c := f.newRepository("shop")
-	c.write("slipway.yml", "resources: {db: {type: postgres, options: {version: 15}}}\n"+pageManifest+`    resources: [db]
+	c.write("slipway.yml", "resources: {db: {type: postgres, image: postgres}}\n"+pageManifest+`    resources: [db]
   tools:
-    image: postgres:15
+    image: postgres
     resources: [db]
     scale: {count: 0}
 `)

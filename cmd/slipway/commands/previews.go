@@ -55,8 +55,8 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 		Long: "Give each pull request into the app's branch a preview. It has no variable of the app, only those that\n" +
 			"you set here, and a fork gets none of these. What you do not name stays as it is. A change of variables\n" +
 			"reaches a preview with its next commit.",
-		Example: "  slipway previews enable -a shop PAYMENTS=sandbox --seed 'bin/rails db:seed'\n" +
-			"  slipway previews enable -a shop --mask 'psql $DATABASE_URL -v ON_ERROR_STOP=1 -f mask.sql'",
+		Example: "  slipway previews enable -a shop PAYMENTS=sandbox --seed bin/seed\n" +
+			"  slipway previews enable -a shop --mask bin/mask",
 		Run: func(ctx context.Context, args []string) error {
 			set := map[string]string{}
 			for _, arg := range args {
