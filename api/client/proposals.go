@@ -21,7 +21,8 @@ func (c *Client) SetPipeline(ctx context.Context, app api.AppName, p api.Pipelin
 
 // Freeze holds back the deployments of an app for some time; 0 is until Unfreeze.
 func (c *Client) Freeze(ctx context.Context, app api.AppName, length time.Duration) error {
-	return done(c.rpc.FreezeApp(ctx, &pb.FreezeAppRequest{App: string(app), Length: int64(length), RequestId: requestID()}))
+	return done(c.rpc.FreezeApp(ctx,
+		&pb.FreezeAppRequest{App: string(app), Length: int64(length), RequestId: requestID()}))
 }
 
 // Unfreeze ends a freeze.
@@ -50,7 +51,8 @@ func (c *Client) Proposals(ctx context.Context, app api.AppName) ([]api.Proposal
 
 // Proposal describes a proposal. With reveal, its change has the values that it sets, while it waits.
 func (c *Client) Proposal(ctx context.Context, app api.AppName, id api.ProposalID, reveal bool) (api.Proposal, error) {
-	return one[api.Proposal](c.rpc.GetProposal(ctx, &pb.GetProposalRequest{App: string(app), Id: string(id), Reveal: reveal}))
+	return one[api.Proposal](c.rpc.GetProposal(ctx,
+		&pb.GetProposalRequest{App: string(app), Id: string(id), Reveal: reveal}))
 }
 
 // Approve approves a proposal of somebody else.

@@ -28,8 +28,6 @@ type EndBuild struct {
 	Base    *api.ReleaseID `json:",omitempty"`
 	// Deployment promotes the release at once; nil leaves that to the user.
 	Deployment *api.Deployment
-	// Proposal takes the place of Deployment if the app has gates. Apply sets its Basis.
-	Proposal *Proposal `json:",omitempty" since:"12"`
 }
 
 // Type names of the commands in the log.
@@ -149,14 +147,6 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 			return err
 		}
 		b.Deployment = cmd.Deployment.ID
-	}
-	if a, ok := c.App(b.App); ok && cmd.Release != nil && cmd.Proposal != nil {
-		p := *cmd.Proposal
-		p.Basis = c.Basis(a, &p.Change)
-		if err := c.createProposal(a, p); err != nil {
-			return err
-		}
-		b.Proposal = p.ID
 	}
 	c.saveBuild(b)
 	c.event("build."+string(b.Status), b.App, string(b.ID), b.Failure)

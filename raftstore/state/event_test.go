@@ -20,6 +20,7 @@ import (
 // byMachines are the commands that only the rack, its agents and its leader give, and PurgeService, which has a
 // transcript of its own.
 var byMachines = []Command{
+	HoldBuild{}, BeginGateTest{}, EndGateTest{}, BackUpForProposal{}, CarryOut{},
 	ForgetGit{}, NoteGit{}, MoveGitRun{}, TellGitRun{}, PutPull{}, ForgetPull{}, TellPull{}, FillPreview{}, ReadyPreview{},
 	ApprovePull{}, // also of users; its event names who has approved
 	SetFiring{}, TellChannel{}, NoteDelivery{},
@@ -52,6 +53,12 @@ func byUsers() []Command {
 	return []Command{
 		ConfigureRack{Rack: Rack{Name: "test", ClusterID: "c1"}},
 		CreateApp{App: api.App{Name: "shop"}},
+		CreateApp{App: api.App{Name: "gated"}},
+		SetPipeline{App: "gated", Pipeline: api.Pipeline{Approval: true}},
+		FreezeApp{App: "gated"},
+		CreateProposal{Proposal: Proposal{Proposal: api.Proposal{ID: "P1", App: "gated", Asked: true}}},
+		ApproveProposal{Proposal: ProposalKey{"gated", "P1"}},
+		EndProposal{Proposal: ProposalKey{"gated", "P1"}, Status: api.ProposalRejected},
 		LockApp{App: "shop", Locked: true},
 		LockApp{App: "shop"},
 		ExpireApp{App: "shop", At: time.Unix(2_000_000_000, 0)},

@@ -70,7 +70,7 @@ func Later() map[uint32][]Command {
 		FormatVolumes: {
 			PutRehearsal{}, BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{},
 			SetPipeline{}, FreezeApp{}, CreateProposal{}, ApproveProposal{}, EndProposal{}, BeginGateTest{}, EndGateTest{},
-			BackUpForProposal{}, CarryOut{},
+			BackUpForProposal{}, CarryOut{}, HoldBuild{},
 			NoteArchive{}, MarkArchive{},
 			AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
 			BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{},

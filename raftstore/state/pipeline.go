@@ -136,7 +136,8 @@ func (c *change) checkUngated(a *api.App) *api.Error {
 func pipelineSummary(p *api.Pipeline) string {
 	var parts []string
 	if p.From != "" {
-		parts = append(parts, fmt.Sprintf("from %s, automatic %t, wait %s, %d tests", p.From, p.Automatic, p.Wait, len(p.Tests)))
+		parts = append(parts,
+			fmt.Sprintf("from %s, automatic %t, wait %s, %d tests", p.From, p.Automatic, p.Wait, len(p.Tests)))
 	}
 	if p.Approval {
 		parts = append(parts, strings.TrimSpace("approval "+strings.Join(p.Approvers, " ")))

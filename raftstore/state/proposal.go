@@ -46,13 +46,18 @@ func (k ProposalKey) String() string { return string(k.App) + "/" + string(k.ID)
 // Key returns the key of the proposal.
 func (p *Proposal) Key() ProposalKey { return ProposalKey{p.App, p.ID} }
 
-// Commands about proposals. All but the first are refused unless their proposal waits.
+// Commands about proposals. All but the first two are refused unless their proposal waits.
 type (
 	// CreateProposal stores a proposal, and returns its ID. If an equal one waits, it returns the ID of that instead.
 	// Automatic is for the proposal that a pipeline makes once for each build.
 	CreateProposal struct {
 		Proposal  Proposal
 		Automatic bool `json:",omitempty"`
+	}
+	// HoldBuild completes a build, and stores a proposal in place of its deployment. Apply sets the Basis.
+	HoldBuild struct {
+		End      EndBuild
+		Proposal Proposal
 	}
 	// ApproveProposal opens the gate of the second person. Names are those of that person besides the actor.
 	ApproveProposal struct {
@@ -94,6 +99,7 @@ type (
 
 // Type names of the commands in the log.
 func (CreateProposal) Type() string    { return "create_proposal" }
+func (HoldBuild) Type() string         { return "hold_build" }
 func (ApproveProposal) Type() string   { return "approve_proposal" }
 func (EndProposal) Type() string       { return "end_proposal" }
 func (BeginGateTest) Type() string     { return "begin_gate_test" }
@@ -193,6 +199,22 @@ func (cmd CreateProposal) changeGates(c *change) *api.Error {
 		}
 		c.saveSeen(a, b.Created)
 	}
+	return c.createProposal(&a, p)
+}
+
+func (cmd HoldBuild) changeGates(c *change) *api.Error {
+	if err := c.endBuild(cmd.End); err != nil {
+		return err
+	}
+	p := cmd.Proposal
+	a, err := c.app(p.App)
+	if err != nil {
+		return err
+	}
+	ended, _ := c.Build(cmd.End.Build) // it was just saved
+	b := *ended
+	b.Proposal, p.Basis = p.ID, c.Basis(&a, &p.Change)
+	c.saveBuild(b)
 	return c.createProposal(&a, p)
 }
 

@@ -124,9 +124,7 @@ func (s *Server) finishBuild(ctx context.Context, b *api.Build, images map[api.S
 	if err == nil {
 		end := state.EndBuild{Build: b.ID, Images: images, Release: release, Base: &base.ID,
 			Deployment: s.buildDeployment(b, release)}
-		if err = s.holdBuild(b, &end); err == nil {
-			err = s.endBuild(ctx, b, string(base.ID), end)
-		}
+		err = s.endBuild(ctx, b, string(base.ID), end)
 	}
 	switch {
 	case err == nil || isTemporary(err):
@@ -168,9 +166,13 @@ func (s *Server) superseded(b *api.Build, base api.ReleaseID) bool {
 
 // endBuild proposes the end of a build. try is the part of the request ID that identifies the command.
 func (s *Server) endBuild(ctx context.Context, b *api.Build, try string, end state.EndBuild) error {
+	cmd, err := s.holdBuild(b, end)
+	if err != nil {
+		return err
+	}
 	res, err := s.cfg.Store.Propose(ctx, state.Entry{
 		Request: api.RequestID("finish/" + string(b.ID) + "/" + try), At: s.cfg.Now(), Actor: b.Author,
-		Reason: b.Reason, Command: end,
+		Reason: b.Reason, Command: cmd,
 	})
 	if err != nil {
 		return err

@@ -150,22 +150,27 @@ func (s *Server) hold(ctx context.Context, req request, step string, r *api.Rele
 	return stored.Unfinished()
 }
 
-// holdBuild replaces the deployment at the end of a build with a proposal, if it must wait for the gates of its app.
-func (s *Server) holdBuild(b *api.Build, end *state.EndBuild) error {
+// holdBuild returns the command that ends a build: end, or one with a proposal if its deployment must wait for gates.
+func (s *Server) holdBuild(b *api.Build, end state.EndBuild) (state.Command, error) {
 	v := s.cfg.Store.View()
 	a, ok := v.App(b.App)
 	if !ok || end.Deployment == nil {
-		return nil
+		return end, nil
 	}
 	held, refused := v.Held(a, end.Release, s.cfg.Now())
 	if refused != nil {
-		return refused
+		return nil, refused
 	}
 	if !held {
-		return nil
+		return end, nil
 	}
 	req := request{actor: b.Author, reason: b.Reason, ids: api.NewIDs(s.cfg.Rand())}
-	end.Deployment, end.Proposal = nil, newProposal(a, req, nil,
+	p := newProposal(a, req, nil,
 		api.ProposedChange{Kind: api.ProposeRelease, Release: end.Release.ID, Rehearse: b.Options.Rehearse})
-	return s.describeRelease(v, a, end.Proposal, end.Release)
+	if err := s.describeOutline(v, a, p, end.Release); err != nil {
+		return nil, err
+	}
+	s.describeServices(v, a, p, end.Release)
+	end.Deployment = nil
+	return state.HoldBuild{End: end, Proposal: *p}, nil
 }

@@ -50,7 +50,9 @@ func (s *Server) plan(
 }
 
 // checkProposed returns an error if the release of a proposal cannot be deployed.
-func (s *Server) checkProposed(ctx context.Context, v *state.View, a *api.App, cmd *state.CarryOut, r *api.Release) error {
+func (s *Server) checkProposed(
+	ctx context.Context, v *state.View, a *api.App, cmd *state.CarryOut, r *api.Release,
+) error {
 	images := releaseImages(v, r)
 	if cmd.Build != nil { // compile has checked the rest
 		images = cmd.Build.Images
@@ -150,7 +152,8 @@ func planRestore(v *state.View, a *api.App, id api.BackupID, ids *api.IDs, cmd *
 	for _, b := range v.Backups(a.Name, "") {
 		spec, ok := v.Spec(a.Release, b.Resource.Service())
 		if b.ID == id && b.Status.Kept() && b.Status != api.BackupDamaged && ok && spec.Resource == b.Type {
-			cmd.Restore = &state.BeginRestore{Key: api.ServiceKey{App: a.Name, Service: spec.Name}, Backup: id, Suffix: ids.Suffix()}
+			cmd.Restore = &state.BeginRestore{Key: api.ServiceKey{App: a.Name, Service: spec.Name}, Backup: id,
+				Suffix: ids.Suffix()}
 			return nil
 		}
 	}
@@ -220,15 +223,6 @@ func (s *Server) outline(ctx context.Context, v *state.View, a *api.App, p *stat
 		r.Build, r.Manifest, r.Services = running.Build, running.Manifest, running.Services
 	}
 	return &r, nil
-}
-
-// describeRelease describes the proposal to deploy a release that is compiled already.
-func (s *Server) describeRelease(v *state.View, a *api.App, p *state.Proposal, r *api.Release) error {
-	if err := s.describeOutline(v, a, p, r); err != nil {
-		return err
-	}
-	s.describeServices(v, a, p, r)
-	return nil
 }
 
 // describeOutline sets what everybody may know of a proposal that deploys.

@@ -190,7 +190,8 @@ func (s *Server) beginTest(ctx context.Context, v *state.View, a *api.App, p *st
 // backUpFirst begins the backup that precedes a change.
 func (s *Server) backUpFirst(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
 	ids := api.NewIDs(s.cfg.Rand())
-	backup := state.BeginAppBackup{App: a.Name, Set: api.BackupSet{ID: ids.Backup(), Before: p.Change.Backup, Proposal: p.ID}}
+	backup := state.BeginAppBackup{App: a.Name,
+		Set: api.BackupSet{ID: ids.Backup(), Before: p.Change.Backup, Proposal: p.ID}}
 	databases, volumes := v.DataOf(a)
 	for range len(databases) + len(volumes) {
 		backup.Parts = append(backup.Parts, ids.Backup())

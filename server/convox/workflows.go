@@ -5,7 +5,7 @@ import (
 	"slipway/server/convox/shapes"
 )
 
-// workflowRoutes are those of the Convox Console. Its name for a rack is ORG/RACK; that of a rack without it has no slash.
+// workflowRoutes are those of the Convox Console. The name of a rack there is ORG/RACK.
 func workflowRoutes() (all []route) {
 	for _, rack := range []string{"/racks/{rack}", "/racks/{org}/{rack}"} {
 		all = append(all, route{

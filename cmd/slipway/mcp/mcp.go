@@ -48,7 +48,9 @@ type unclosed struct{ io.Writer }
 func (unclosed) Close() error { return nil }
 
 // add offers a tool whose answer is JSON.
-func add[In, Out any](s *sdk.Server, name string, reads bool, about string, run func(context.Context, In) (Out, error)) {
+func add[In, Out any](
+	s *sdk.Server, name string, reads bool, about string, run func(context.Context, In) (Out, error),
+) {
 	hints := &sdk.ToolAnnotations{ReadOnlyHint: reads, DestructiveHint: new(false)}
 	sdk.AddTool(s, &sdk.Tool{Name: name, Description: about, Annotations: hints},
 		func(ctx context.Context, _ *sdk.CallToolRequest, in In) (*sdk.CallToolResult, any, error) {
