@@ -25,7 +25,7 @@ func (s CLI) pipelineCommand() *cobra.Command {
 		Use: "freeze", Short: "Hold back the deployments of an app",
 		Long: "Hold back the deployments of an app. They wait in proposals, and act when the freeze ends. A rollback\n" +
 			"to the release before the active one still passes.",
-		Example: "  slipway pipeline freeze --for 2d --reason \"sale\"",
+		Example: "  slipway pipeline freeze --for 48h --reason \"sale\"",
 		Run: s.changeGates("Freezing ", func(ctx context.Context, rack *client.Client, app api.AppName) error {
 			return rack.Freeze(ctx, app, time.Duration(length))
 		}),
