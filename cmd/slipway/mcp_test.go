@@ -9,14 +9,27 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"slipway/api"
 	"slipway/e2e/programs"
+	"slipway/raftstore/state"
 )
 
 var mcpSDK = flag.String("mcp-sdk", "", "a directory in which npm has installed @modelcontextprotocol/sdk")
+
+// becomeJob makes a token that of a CI job which may deploy.
+func (c *cli) becomeJob(id string) {
+	old, _ := c.store.View().Token(id)
+	token := *old
+	token.Role, token.Job = api.RoleDeployer, &api.Job{Host: api.JobGitHub}
+	res, err := c.store.Propose(c.t.Context(), state.Entry{At: time.Now(), Command: state.PutToken{Token: token}})
+	if err != nil || res.Err != nil {
+		c.t.Fatal(err, res.Err)
+	}
+}
 
 // TestAnAgentOnlyProposes: even with the token of a deployer, nothing changes until somebody else approves.
 func TestAnAgentOnlyProposes(t *testing.T) {
@@ -57,6 +70,10 @@ func TestAnAgentOnlyProposes(t *testing.T) {
 	}
 	if r := c.run("proposals", "approve", string(p.ID), "-a", "hello", "-r", "scoped"); r.code != 5 {
 		t.Errorf("its own approval: %+v", r)
+	}
+	c.becomeJob("viewer")
+	if r := c.run("proposals", "approve", string(p.ID), "-a", "hello", "-r", "viewer"); !strings.Contains(r.err, "CI job") {
+		t.Errorf("the approval of a CI job: %+v", r)
 	}
 	call("status", `{"app":"hello"}`, false, `"count":1`)
 	c.must("proposals", "approve", string(p.ID), "-a", "hello")

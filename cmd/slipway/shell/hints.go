@@ -120,6 +120,9 @@ func subcommand(c *cobra.Command, name string) *cobra.Command {
 func commandsBelow(c *cobra.Command, name string) []string {
 	var out []string
 	for _, sub := range c.Commands() {
+		if sub.Name() == "propose" { // it repeats the verbs of other commands
+			continue
+		}
 		if found := subcommand(sub, name); found != nil && found.IsAvailableCommand() {
 			out = append(out, found.CommandPath())
 		}
