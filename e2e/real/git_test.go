@@ -33,15 +33,18 @@ type forge struct {
 	// drop loses the webhooks, and delivered counts those that the rack has accepted through its router.
 	drop      *atomic.Bool
 	delivered *atomic.Int64
-	token     string
-	hooks     string
+	// pushed is when the last webhook about a push came.
+	pushed *atomic.Pointer[time.Time]
+	token  string
+	hooks  string
 }
 
 func startForge(t *testing.T, images ...string) *forge {
 	if !*all {
 		t.Skip("takes long; see: make real")
 	}
-	f := &forge{Test: rig.Start(t, rig.Config{Place: rig.InOneProcess}), drop: new(atomic.Bool), delivered: new(atomic.Int64)}
+	f := &forge{Test: rig.Start(t, rig.Config{Place: rig.InOneProcess}), drop: new(atomic.Bool), delivered: new(atomic.Int64),
+		pushed: new(atomic.Pointer[time.Time])}
 	f.BaseImages(append(images, "busybox")...)
 	f.gitea = gitea.Start(t, filepath.Join(*giteaDir, "1.25.5", "bin", "gitea"))
 	f.gitea.AddUser("ann")
@@ -53,6 +56,9 @@ func startForge(t *testing.T, images ...string) *forge {
 	relay := httptest.NewServer(&httputil.ReverseProxy{ // in the place of DNS and a public certificate
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true, ServerName: "console." + rack.Domain}},
 		Rewrite: func(r *httputil.ProxyRequest) {
+			if r.In.Header.Get("X-Gitea-Event") == "push" {
+				f.pushed.Store(new(time.Now()))
+			}
 			r.SetURL(&url.URL{Scheme: "https", Host: fmt.Sprint("127.0.0.1:", f.HTTPS)})
 			if r.Out.Host = "console." + rack.Domain; f.drop.Load() {
 				r.Out.URL.Path = "/lost"
@@ -430,13 +436,14 @@ func TestBenchPush(t *testing.T) {
 	c.Must("apps", "create", "typed")
 	c.begin()
 	c.Must("git", "connect", "ann/speed", "-a", "speed")
-	var pushed, typed []float64
+	var pushed, hooked, typed []float64
 	for i := range 6 {
 		commit := c.commit(fmt.Sprint("pushed ", i))
 		c.push("main")
 		began := time.Now()
 		c.awaitRun("speed", "speed", commit, api.RunLive)
 		pushed = append(pushed, time.Since(began).Seconds())
+		hooked = append(hooked, time.Since(*cmp.Or(f.pushed.Load(), &began)).Seconds())
 		c.commit(fmt.Sprint("typed ", i)) // the same commit would find its build in the cache
 		began = time.Now()
 		c.Must("deploy", c.dir, "-a", "typed")
@@ -444,4 +451,6 @@ func TestBenchPush(t *testing.T) {
 	}
 	report.Add("push to live", bench.Median(pushed[1:]), "s", "slipway deploy", bench.Median(typed[1:]),
 		"from the end of git push to Gitea; the goal is at most 1 s more")
+	report.Add("webhook to live", bench.Median(hooked[1:]), "s", "slipway deploy", bench.Median(typed[1:]),
+		"the same, without the time that Gitea takes to send its webhook")
 }
