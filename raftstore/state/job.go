@@ -109,11 +109,6 @@ func (cmd CreateJob) changeJobs(c *change) *api.Error {
 	if j.Spec.Tasks < 1 || j.Spec.Tasks > api.TasksMax {
 		return api.Errorf(api.CodeInvalid, "a job has 1 to %d tasks, not %d", api.TasksMax, j.Spec.Tasks)
 	}
-	if a, ok := c.App(j.App); ok && cmd.Build != nil && a.Pipeline != nil &&
-		(a.Pipeline.From != "" || a.Pipeline.Approval || a.Pipeline.Freeze.Holds(c.at)) {
-		return api.Errorf(api.CodeConflict, "app %s has gates, which new code must pass; "+
-			"add the job to the manifest and deploy it, or run it in another app", a.Name)
-	}
 	if cmd.Build != nil {
 		if err := c.createBuild(CreateBuild{Build: *cmd.Build}); err != nil {
 			return err
@@ -139,6 +134,10 @@ func (c *change) openJob(j *Job) *api.Error {
 	if a.Deleting {
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
+	if p := a.Pipeline; j.Build != "" && p != nil && (p.From != "" || p.Approval || p.Freeze.Holds(c.at)) {
+		return api.Errorf(api.CodeConflict, "app %s has gates, which new code must pass; "+
+			"add the job to the manifest and deploy it, or run it in another app", a.Name)
+	}
 	if _, ok := c.Queue(j.Spec.Queue); !ok {
 		return api.NotFoundSee("queue", string(j.Spec.Queue), c.queues.Keys(), "slipway jobs queues")
 	}
@@ -153,13 +152,19 @@ func (c *change) openJob(j *Job) *api.Error {
 	return nil
 }
 
-// checkTeamAllows returns an error if the team of a job may not use its pool.
+// checkTeamAllows returns an error if the team of a job may not have its pool, its privileges or its directories.
 func (c *change) checkTeamAllows(j *Job) *api.Error {
 	t := c.TeamOf(j.App)
 	if t == nil {
 		return nil
 	}
-	had, _ := c.Spec(j.Release, j.Runs.Name)
+	a, _ := c.App(j.App)
+	had := specIn(c.servicesIn(a.Release), j.Runs.Name)
+	if r, ok := c.Release(j.Release); ok && j.Build == "" { // it may be older than the limits
+		if err := checkAccess(t, r, &j.Runs, had); err != nil {
+			return err
+		}
+	}
 	return checkPool(t, &j.Runs, had)
 }
 

@@ -29,6 +29,7 @@ func (f *Found) Apply(commands ...state.Command) error {
 func (f *Found) Begin(ctx context.Context, store state.BackupStore, epoch string, seed uint64, drill bool) error {
 	f.interruptVolumes()
 	f.interruptBackups()
+	f.interruptJobs()
 	if err := f.dropMissingDumps(ctx); err != nil {
 		return err
 	}
@@ -52,6 +53,16 @@ const interrupted = "the rack was lost meanwhile"
 func (f *Found) tidy(commands ...state.Command) {
 	if err := f.Apply(commands...); err != nil {
 		f.Notes = append(f.Notes, err.Error())
+	}
+}
+
+// interruptJobs fails the jobs that have not ended. Their tasks may have run since the state was stored, and the bucket
+// may lack their images.
+func (f *Found) interruptJobs() {
+	for j := range f.State.View().JobsOpen() {
+		if now, _ := f.State.View().Job(j.ID); now.Active() { // it may have been skipped after another
+			f.tidy(state.StopJob{Job: j.ID, Result: api.JobFailed, Cause: interrupted})
+		}
 	}
 }
 

@@ -371,3 +371,16 @@ func TestJobsEndAndGo(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobWithAnImagePassesNoGate(t *testing.T) {
+	b := newBatch(t, 1, 1)
+	b.do(state.CreateApp{App: api.App{Name: "gated", Pipeline: &api.Pipeline{Approval: true}}})
+	cmd := b.newJob("gated", api.JobSpec{}, api.Amount{}, Tasks{})
+	cmd.Job.Build, cmd.Build = "BIMAGE", &api.Build{ID: "BIMAGE", App: "gated"}
+	if err := b.Apply("ann", cmd).Err; err == nil || !strings.Contains(err.Message, "has gates") {
+		t.Errorf("an image in an app with gates: %v", err)
+	}
+	if _, left := b.State.View().Build("BIMAGE"); left {
+		t.Error("its build is left")
+	}
+}
