@@ -185,10 +185,10 @@ func (r *run) evict(nodes *search, i int32, mine int) (eviction, bool) {
 	return greedy(i, victims, priority, fits), true
 }
 
-// evictable returns the copies on a node that a service with priority mine can evict, lowest priority first, with their
-// priorities. Tasks give way to all. One-offs and builds are never evicted, because they would lose their work.
-// Nor are singletons, agents and copies with data on the node, because they could not run elsewhere. Outside its team, a service has no higher
-// priority than the quota allows now.
+// evictable returns the copies on a node that a service with priority mine can evict, lowest priority first, with
+// their priorities. Tasks give way to all. One-offs and builds are never evicted, because they would lose their work.
+// Nor are singletons, agents and copies with data on the node, because they could not run elsewhere. Outside its team,
+// a service has no higher priority than the quota allows now.
 func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, map[api.ProcessID]int) {
 	var out []*api.Process
 	priority, team := map[api.ProcessID]int{}, r.state.TeamOf(me.App)

@@ -17,7 +17,7 @@ import (
 func (s *Server) newProvider(secrets *control.Secrets) *pools.Runner {
 	groups := aws.NewGroups(s.aws())
 	return pools.New(pools.Config{
-		Store: s.store, Programs: s.cfg.PoolPrograms, Missing: sizing.Missing, Rand: randomSeed,
+		Store: s.store, Programs: s.cfg.PoolPrograms, Missing: sizing.Missing, Tasks: sizing.Tasks, Rand: randomSeed,
 		Now: time.Now, Log: s.cfg.Log, Secret: secrets.Webhook,
 		Group: groups.Open, Serves: s.targets.Serves,
 		NewSecret: func(id api.NodeID) (sealed, hash []byte, err error) {

@@ -11,9 +11,9 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/scheduler"
+	"slipway/server/jobs"
 	"slipway/server/steps"
 	"slipway/server/steps/ingress"
-	"slipway/server/steps/jobs"
 )
 
 // planMax limits the placements in one command, to keep Raft entries small.

@@ -127,6 +127,13 @@ func (a *fakeAgent) next(v *state.View, p *api.Process) (api.ProcessStatus, bool
 		o.State, o.ExitCode, o.Finished = api.StateExited, 0, now
 		return o, true
 	}
+	if j, ok := v.Job(p.Job()); ok {
+		o.State, o.Started, o.Finished = api.StateExited, now, now
+		if j.Spec.Name == "tool" {
+			o.ExitCode, o.Message = 7, "exited with code 7"
+		}
+		return o, true
+	}
 	if code, ended := a.codes.Load(p.ID); ended {
 		o.State, o.ExitCode, o.Finished = api.StateExited, code.(int), now
 		if o.OOM = o.ExitCode == commands.KilledCode; o.OOM {
@@ -259,6 +266,14 @@ func (a *fakeAgent) logs(s *fakeStream, open *pb.Open) {
 	}
 	if q.Kept {
 		s.send(&pb.Frame{Kind: &pb.Frame_Answer{Answer: pb.Marshal(api.LogsKept{Size: 3 * api.MiB})}})
+		return
+	}
+	if q.Job != "" {
+		if !q.Follow && len(q.After) == 0 {
+			line := api.LogLine{At: time.Now(), Process: "ptask", Task: new(0), Stream: "stdout", Text: "one two", Seq: 1}
+			s.send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal([]api.LogLine{line})}})
+		}
+		s.exit(0)
 		return
 	}
 	if q.Follow {

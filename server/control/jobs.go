@@ -9,7 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/steps/jobs"
+	"slipway/server/jobs"
 )
 
 // jobWaitMax is the longest that a call waits for the end of a job.
@@ -35,7 +35,8 @@ func (s *Server) GetJob(ctx context.Context, r *pb.GetJobRequest) (*pb.Document,
 		return nil, pb.Error(err)
 	}
 	if r.GetWaitMs() > 0 {
-		wait, cancel := context.WithTimeout(ctx, time.Duration(min(r.GetWaitMs(), jobWaitMax.Milliseconds()))*time.Millisecond)
+		most := time.Duration(min(r.GetWaitMs(), jobWaitMax.Milliseconds())) * time.Millisecond
+		wait, cancel := context.WithTimeout(ctx, most)
 		defer cancel()
 		err := s.follow(wait, v, func(next *state.View) (_ bool, err error) {
 			v = next

@@ -50,6 +50,8 @@ type Config struct {
 	Machine   func(*state.Fleet, api.NodeID) (Machine, error)
 	// Missing asks the scheduler.
 	Missing func(v *state.View, t step.Trial, now time.Time, ids *api.IDs) (int, error)
+	// Tasks returns the room that the tasks of jobs lack; nil if there are none.
+	Tasks func(v *state.View, pool api.PoolName, now time.Time) []step.Room
 	// Serves reports whether a node may still have connections from a load balancer; nil if there is none.
 	Serves func(api.NodeID) bool
 	Rand   func() uint64
@@ -249,6 +251,9 @@ func (t *term) pool(ctx context.Context, name api.PoolName) {
 		now, ids := t.Now(), api.NewIDs(t.Rand())
 		in := step.Input{Now: now, IDs: ids, Leader: t.since, Serves: t.Serves}
 		in.Missing = func(trial step.Trial) (int, error) { return t.Missing(v, trial, now, ids) }
+		if t.Tasks != nil {
+			in.Tasks = t.Tasks(v, name, now)
+		}
 		t.mu.Lock()
 		if l := t.lists[name]; l != nil {
 			in.List = l.last

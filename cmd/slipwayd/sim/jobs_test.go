@@ -9,8 +9,8 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/jobs"
 	"slipway/server/steps"
-	"slipway/server/steps/jobs"
 )
 
 // batch is a rack with the apps a and b, and nodes of 4 cores.

@@ -9,7 +9,6 @@ import (
 	"slipway/api"
 	"slipway/api/pools"
 	"slipway/raftstore/state"
-	"slipway/server/steps/jobs"
 )
 
 // roomsPerNode is how finely the headroom is divided: into rooms of a quarter of a node.
@@ -17,9 +16,6 @@ const roomsPerNode = 4
 
 // triesMax limits how many nodes one decision tries to do without.
 const triesMax = 5
-
-// tasksMax is for how many tasks of a job one decision looks for room.
-const tasksMax = 10_000
 
 // count is how many nodes a pool has.
 type count struct {
@@ -117,11 +113,7 @@ func (s *step) rooms(c count) (out []Room) {
 			out = append(out, Room{Ask: p.Ask, Count: 1})
 		}
 	}
-	for _, w := range jobs.Admitted(s.v, s.Now) {
-		if w.Spec.PoolName() == s.f.Pool && !w.Spec.LendsVolumes() {
-			out = append(out, Room{Ask: w.Spec.Scale.Ask, Count: min(w.Ready, tasksMax), For: w.Spec})
-		}
-	}
+	out = append(out, s.Tasks...)
 	if s.f.Headroom == 0 || c.like == nil {
 		return out
 	}
@@ -140,11 +132,8 @@ func (s *step) more(c count, rooms []Room, missing int) (int, string) {
 		return 0, ""
 	}
 	why := "its headroom is used up"
-	for _, w := range jobs.Admitted(s.v, s.Now) {
-		if w.Spec.PoolName() == s.f.Pool {
-			why = fmt.Sprintf("the tasks of job %s wait", w.Job)
-			break
-		}
+	if len(s.Tasks) > 0 {
+		why = "the tasks of jobs wait"
 	}
 	for svc := range s.v.WaitingServices() {
 		if PoolOf(s.v, svc) == s.f.Pool {

@@ -36,6 +36,8 @@ type Input struct {
 	List *List
 	// Missing returns how many copies would have no place in the pool. The scheduler answers.
 	Missing func(Trial) (int, error)
+	// Tasks is the room that the admitted tasks of jobs lack in the pool.
+	Tasks []Room
 	// Serves reports whether a node may still have connections from a load balancer; nil if there is none.
 	Serves func(api.NodeID) bool
 }

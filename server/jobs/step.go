@@ -137,8 +137,8 @@ func ownWait(j *state.Job, started int) api.JobWait {
 	return api.JobWait{Kind: api.WaitPause, Text: "tasks that have failed pause before their next try"}
 }
 
-// Admitted returns the jobs whose tasks lack only a node, each with as many Ready as its queue and its team admit. Those
-// that the present nodes could take come first.
+// Admitted returns the jobs whose tasks lack only a node, each with as many Ready as its queue and its team admit.
+// Those that the present nodes could take come first.
 func Admitted(v *state.View, now time.Time) (admitted []*scheduler.Work) {
 	open := slices.Collect(v.JobsOpen())
 	work := workOf(v, open, now)
