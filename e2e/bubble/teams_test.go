@@ -163,15 +163,11 @@ func TestTeamsStayWithinTheirQuota(t *testing.T) {
 			}
 		}
 
-		// At the limit and above it, a deployment has its extra copies, and a rollback passes.
+		// At the limit and above it, a deployment has its extra copies, and a rollback passes, also to
+		// a release that needs more now than it did.
 		succeeded(r, red.set("blog", map[string]string{"VERSION": "two"}))
 		r.must(red.Scale(r.ctx, "shop", "web", client.Scale{Memory: new(api.GiB)}))
 		r.must(r.SetTeam(r.ctx, api.Team{Name: "red", Quota: api.Quota{CPU: new(api.MilliCPU(100))}}))
-		r.fails(api.CodeExhausted, "with the scale that its services have now")(red.Rollback(r.ctx, "shop", string(first.Release)))
-		if newest, err := red.Release(r.ctx, "shop", ""); err != nil || newest.Status != "active" {
-			t.Errorf("the refused rollback has left a release: %+v, %v", newest, err)
-		}
-		r.must(red.Scale(r.ctx, "shop", "web", client.Scale{Reset: true}))
 		back, err := red.Rollback(r.ctx, "shop", string(first.Release))
 		r.must(nil, err)
 		succeeded(r, red.end("shop", back.ID))

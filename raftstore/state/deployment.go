@@ -184,7 +184,7 @@ func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
 			return err
 		}
 		c.settleTimers(a.Name, a.Release, d.Release)
-		c.noteReserved(&a, a.Release)
+		c.noteActive(&a, a.Release)
 		a.Release = d.Release
 		c.saveApp(a)
 	}

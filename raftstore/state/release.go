@@ -185,7 +185,7 @@ func releaseKey(r *api.Release) string {
 func (c *change) eraseRelease(r *api.Release) {
 	drop(c, &c.releases, string(r.ID))
 	drop(c, &c.releasesOf, releaseKey(r))
-	drop(c, &c.hadReserved, string(r.ID))
+	drop(c, &c.wasActive, string(r.ID))
 }
 
 func (c *change) createRelease(cmd CreateRelease) *api.Error {

@@ -60,7 +60,7 @@ func (c *change) stored() []stored {
 	return []stored{
 		indexed("app", c.apps, c.saveApp),
 		plain(c, "team", &c.teams),
-		plain(c, "had_reserved", &c.hadReserved),
+		plain(c, "was_active", &c.wasActive),
 		indexed("build", c.builds, c.saveBuild),
 		{"release", c.encodeReleases, func(rec snapshotRecord) error { return restore(rec, c.saveRelease) }},
 		indexed("deployment", c.deployments, c.saveDeployment),

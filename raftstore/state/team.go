@@ -249,9 +249,7 @@ func (cmd MoveApp) changeTeam(c *change) *api.Error {
 	c.saveApp(a)
 	c.event("app.moved", a.Name, string(a.Name), message)
 	for _, d := range slices.Collect(c.Deployments(a.Name)) {
-		if _, noted := c.hadReserved.Get(string(d.Previous)); !noted {
-			c.noteReserved(&a, d.Previous)
-		}
+		c.noteActive(&a, d.Previous)
 	}
 	for _, other := range slices.Collect(c.Apps()) {
 		if isPreview(other) && other.Preview.App == a.Name && !other.Deleting {

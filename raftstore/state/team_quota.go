@@ -133,30 +133,21 @@ func (v *View) CheckQuota(r *api.Release) *api.Error {
 	return v.checkRoom(t, "app "+string(a.Name), less(v.reservedByServices(a, r.Services, nil), now))
 }
 
-// CheckRollback is CheckQuota for a release that repeats an earlier one. It needs no room if it reserves no more than
-// that one did when it was last active. It can be more, because the overrides of `slipway scale` stay.
+// CheckRollback is CheckQuota for a release that repeats an earlier one. If that one has been active, it needs no room:
+// a rollback is how an outage ends.
 func (v *View) CheckRollback(r *api.Release, repeats api.ReleaseID) *api.Error {
 	t := v.TeamOf(r.App)
-	had, known := v.hadReserved.Get(string(repeats))
-	if t == nil || !known {
+	if _, was := v.wasActive.Get(string(repeats)); t == nil || !was {
 		return v.CheckQuota(r)
 	}
 	a, _ := v.App(r.App)
-	if err := checkServices(t, r, v.servicesIn(repeats), v.servicesIn(a.Release)); err != nil {
-		return err
-	}
-	now := v.reservedByServices(a, v.servicesIn(v.TargetRelease(a)), nil)
-	next := v.reservedByServices(a, r.Services, nil)
-	if most := larger(*had, now); larger(most, next) == most {
-		return nil
-	}
-	return v.checkRoom(t, "release "+string(repeats)+", with the scale that its services have now,", less(next, now))
+	return checkServices(t, r, v.servicesIn(repeats), v.servicesIn(a.Release))
 }
 
-// noteReserved records what the services of a release reserve, when the app of a team leaves it.
-func (c *change) noteReserved(a *api.App, id api.ReleaseID) {
+// noteActive records that the app of a team has run a release.
+func (c *change) noteActive(a *api.App, id api.ReleaseID) {
 	if a.Team != "" && c.servicesIn(id) != nil {
-		put(c, &c.hadReserved, string(id), new(c.reservedByServices(&api.App{Name: a.Name}, c.servicesIn(id), nil)))
+		put(c, &c.wasActive, string(id), new(true))
 	}
 }
 

@@ -26,7 +26,7 @@ type View struct {
 
 	apps         table.Table[*api.App]
 	teams        table.Table[*api.Team]
-	hadReserved  table.Table[*api.Reserved] // by release, see noteReserved
+	wasActive    table.Table[*bool] // by release, see noteActive
 	builds       table.Table[*api.Build]
 	releases     table.Table[*release]
 	deployments  table.Table[*api.Deployment]
