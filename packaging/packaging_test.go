@@ -133,6 +133,10 @@ func TestDeb(t *testing.T) {
 	}
 	root := t.TempDir()
 	mustRun(t, "dpkg-deb", "-x", path, root)
+	_, raft, _ := strings.Cut(mustRun(t, "cat", root+"/usr/share/doc/slipway/copyright"), "==== github.com/hashicorp/raft v")
+	if raft, _, _ = strings.Cut(raft, "\n==== "); !strings.Contains(raft, "Mozilla Public License") {
+		t.Errorf("the package does not have the licence of a module in it: %q", raft)
+	}
 	// Do not use the login of the person who runs the test.
 	for name, value := range map[string]string{"SLIPWAY_CONFIG": filepath.Join(out, "config.json"), "SLIPWAY_ADDR": "", "SLIPWAY_RACK": ""} {
 		t.Setenv(name, value)

@@ -49,7 +49,6 @@ put 0644 packaging/etc/server.env packaging/etc/agent.env etc/slipway
 put 0644 packaging/prometheus/alerts.yml usr/share/slipway/prometheus
 put 0644 packaging/grafana/slipway.json usr/share/slipway/grafana
 put 0644 README.md docs/*.md usr/share/doc/slipway
-install -m 0644 LICENSE "$root/usr/share/doc/slipway/copyright"
 gzip -9n <CHANGELOG.md >"$root/usr/share/doc/slipway/changelog.gz"
 chmod 0644 "$root/usr/share/doc/slipway/changelog.gz"
 output() { # output TO COMMAND…, a file below the root with what the command prints
@@ -58,6 +57,7 @@ output() { # output TO COMMAND…, a file below the root with what the command p
 	install -D -m 0644 /dev/null "$to"
 	"$@" >"$to"
 }
+output usr/share/doc/slipway/copyright scripts/notices.sh "$bin/slipway" "$bin/slipwayd" "$bin/sliplog"
 for program in slipway slipwayd; do
 	output "usr/share/bash-completion/completions/$program" "$native/$program" completion bash
 	output "usr/share/zsh/vendor-completions/_$program" "$native/$program" completion zsh
