@@ -68,6 +68,8 @@ var proofs = map[string]string{
 	"stateful":                                              "e2e/rack/kept_test.go copiesKeepTheirVolumes",
 	"timers.NAME.command":                                   "cmd/slipway/testdata/timers.txtar",
 	"timers.NAME.concurrency":                               "server/testdata/stories/timer_rules.txt",
+	"timers.NAME.job":                                       "e2e/bubble/jobs_test.go TestJobsOfTheManifest",
+	"timers.NAME.parameters":                                "e2e/bubble/jobs_test.go TestJobsOfTheManifest",
 	"timers.NAME.parallelCount":                             "server/testdata/stories/timer_rules.txt",
 	"timers.NAME.schedule":                                  "cmd/slipway/testdata/timers.txtar",
 	"timers.NAME.service":                                   "cmd/slipway/testdata/timers.txtar",

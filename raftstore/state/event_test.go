@@ -20,6 +20,7 @@ import (
 // byMachines are the commands that only the rack, its agents and its leader give, and PurgeService, which has a
 // transcript of its own.
 var byMachines = []Command{
+	NoteJobs{}, DropJobs{}, StartTasks{},
 	HoldBuild{}, BeginGateTest{}, EndGateTest{}, BackUpForProposal{}, CarryOut{},
 	ForgetGit{}, NoteGit{}, MoveGitRun{}, TellGitRun{}, PutPull{}, ForgetPull{}, TellPull{}, FillPreview{}, ReadyPreview{},
 	ApprovePull{}, // also of users; its event names who has approved
@@ -77,6 +78,11 @@ func byUsers() []Command {
 		CancelDeployment{App: "shop"},
 		UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}}, // it comes too late
 		SetTimer{App: "shop", Timer: "t", Suspended: true},
+		PutQueue{Queue: api.Queue{Name: "q"}},
+		RemoveQueue{Queue: "q"},
+		CreateJob{Job: NewJob("J1", "shop", api.JobSpec{}, &api.ServiceSpec{Name: "work"})},
+		StopJob{Job: "J1", Result: api.JobCancelled},
+		RetryJob{Job: "J1"},
 		PutPool{Pool: api.Pool{Name: "front", Strategy: api.EvenOut}},
 		SetGrowth{Pool: "front", Growth: &pools.Growth{Max: 3, Provider: pools.Command, Program: "/bin/cloud", Idle: time.Minute}},
 		UpdateNode{Node: "n1", Draining: &yes},
