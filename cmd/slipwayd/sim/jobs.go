@@ -32,15 +32,20 @@ func (w *World) newJob(app api.AppName, spec api.JobSpec, ask api.Amount, b Task
 	return state.CreateJob{Job: j}
 }
 
-// startTask lets a task run, and checks that its job allows that.
-func (n *node) startTask(p *proc) {
-	run := p.a.Run
+// countStart counts the start of a task, and checks that its job allows it.
+func (n *node) countStart(run *api.RunSpec) {
 	truth := n.w.jobs[run.Task.Job]
 	truth.starts[run.Index]++
 	j, ok := n.w.State.View().Job(run.Task.Job)
 	if ok && j.Spec.AtMostOnce && truth.starts[run.Index] > 1 {
 		n.w.fail("task %d of job %s starts twice, with rerun: false", run.Index, j.ID)
 	}
+}
+
+// runTask lets a task do its work. It is called again when the agent restarts.
+func (n *node) runTask(p *proc) {
+	run := p.a.Run
+	truth := n.w.jobs[run.Task.Job]
 	n.later(truth.Take, func() {
 		if n.procs[p.a.Process] != p || p.l.Exit != nil || !p.l.TermAt.IsZero() {
 			return

@@ -10,7 +10,9 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/jobs"
+	"slipway/server/sizing"
 	"slipway/server/steps"
+	"slipway/server/steps/pools"
 )
 
 // batch is a rack with the apps a and b, and nodes of 4 cores.
@@ -343,8 +345,15 @@ func TestOnlyAdmittedTasksAskForMachines(t *testing.T) {
 		b.run("a", api.JobSpec{Tasks: 1000, Queue: "q"}, 1000, Tasks{Take: time.Hour})
 	}
 	b.Run(10 * time.Second)
-	if all := jobs.Admitted(b.State.View(), b.Now); len(all) != 1 || all[0].Ready != 6 {
-		t.Errorf("%+v", all)
+	b.run("b", api.JobSpec{Tasks: 100, GPUs: 1}, 100, Tasks{}) // no such node helps
+	b.Run(time.Second)
+	v := b.State.View()
+	like, _ := v.Node(b.nodes[0].id)
+	for add, want := range []int{106, 102, 100, 100} {
+		trial := pools.Trial{Pool: api.DefaultPool, Rooms: sizing.Tasks(v, api.DefaultPool, b.Now), Add: add, Like: like}
+		if got, err := sizing.Missing(v, trial, b.Now, api.NewIDs(1)); got != want || err != nil {
+			t.Errorf("with %d more nodes, %d tasks lack room, want %d; %v", add, got, want, err)
+		}
 	}
 }
 

@@ -400,6 +400,9 @@ func (n *node) done(p *proc, act agent.Action, b Behaviour) {
 	case agent.ActStart:
 		p.l.Task, p.l.Status.Started = true, n.now()
 		n.w.checkData(n, p)
+		if p.a.Kind == api.KindTask {
+			n.countStart(p.a.Run)
+		}
 		n.scheduleBehaviour(p)
 	case agent.ActTerm:
 		p.l.TermAt = n.now()
@@ -423,7 +426,7 @@ func (n *node) scheduleBehaviour(p *proc) {
 	}
 	b := n.w.behaviour(&p.a)
 	if p.a.Kind == api.KindTask {
-		n.startTask(p)
+		n.runTask(p)
 		return
 	}
 	if p.a.Kind == api.KindTimer {
