@@ -114,7 +114,8 @@ func (c *change) endTask(p *api.Process) {
 	case interrupted(p):
 		j.Counts.Interrupted++
 		next.Interrupted++
-		unstarted := o.State == api.StateFailed && o.Started.IsZero() // a lost node may have started it
+		// A lost node may have started it, and so may one that had created its container when it was told to stop.
+		unstarted := o.State == api.StateFailed && o.Addr == "" && o.Started.IsZero()
 		if j.Spec.AtMostOnce && !unstarted || next.Interrupted > InterruptionsMax {
 			c.failTask(j, p, true)
 		} else {
