@@ -64,6 +64,9 @@ func program(ctx context.Context, p *fake.Process) int {
 	if verdict, ok := strings.CutPrefix(strings.Join(p.Args, " "), "/app sh -c smoke "); ok { // the test of a pipeline
 		return map[bool]int{false: 1}[env["VERSION"] == verdict]
 	}
+	if verdict, ok := strings.CutPrefix(strings.Join(p.Args, " "), "/app sh -ec seed "); ok { // the hook of a preview
+		return map[bool]int{false: 7}[env["VERSION"] == verdict]
+	}
 	if at := slices.Index(p.Args, "hold"); at >= 0 {
 		return hold(ctx, p, p.Args[at+1])
 	}
