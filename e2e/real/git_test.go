@@ -30,21 +30,23 @@ import (
 type forge struct {
 	*rig.Test
 	gitea *gitea.Server
-	// drop loses the webhooks, and delivered counts those that the rack has accepted through its router.
+	// drop loses the webhooks, and delivered counts those that the rack has accepted.
 	drop      *atomic.Bool
 	delivered *atomic.Int64
+	// follower is the address of the server that gets the webhooks. Without one, they go through the router.
+	follower *atomic.Pointer[string]
 	// pushed is when the last webhook about a push came.
 	pushed *atomic.Pointer[time.Time]
 	token  string
 	hooks  string
 }
 
-func startForge(t *testing.T, images ...string) *forge {
+func startForge(t *testing.T, cfg rig.Config, images ...string) *forge {
 	if !*all {
 		t.Skip("takes long; see: make real")
 	}
-	f := &forge{Test: rig.Start(t, rig.Config{Place: rig.InOneProcess}), drop: new(atomic.Bool), delivered: new(atomic.Int64),
-		pushed: new(atomic.Pointer[time.Time])}
+	f := &forge{Test: rig.Start(t, cfg), drop: new(atomic.Bool), delivered: new(atomic.Int64),
+		follower: new(atomic.Pointer[string]), pushed: new(atomic.Pointer[time.Time])}
 	f.BaseImages(append(images, "busybox")...)
 	f.gitea = gitea.Start(t, filepath.Join(*giteaDir, "1.25.5", "bin", "gitea"))
 	f.gitea.AddUser("ann")
@@ -59,7 +61,7 @@ func startForge(t *testing.T, images ...string) *forge {
 			if r.In.Header.Get("X-Gitea-Event") == "push" {
 				f.pushed.Store(new(time.Now()))
 			}
-			r.SetURL(&url.URL{Scheme: "https", Host: fmt.Sprint("127.0.0.1:", f.HTTPS)})
+			r.SetURL(&url.URL{Scheme: "https", Host: *cmp.Or(f.follower.Load(), new(fmt.Sprint("127.0.0.1:", f.HTTPS)))})
 			if r.Out.Host = "console." + rack.Domain; f.drop.Load() {
 				r.Out.URL.Path = "/lost"
 			}
@@ -78,6 +80,43 @@ func startForge(t *testing.T, images ...string) *forge {
 
 func (f *forge) addHost(poll string) {
 	f.In(f.token).Must("git", "hosts", "add", f.gitea.URL, "--kind", "gitea", "--hook-url", f.hooks, "--poll", poll)
+}
+
+// findLeader waits for a leader that runs, and lets the webhooks go to another server that runs.
+func (f *forge) findLeader() (leader *rig.Part) {
+	f.T.Helper()
+	f.Await("leader", 30*time.Second, func() (string, bool) {
+		servers, err := f.Client.Servers(f.T.Context())
+		for _, s := range servers {
+			for _, p := range f.Servers() {
+				if s.Leader && s.Addr == p.Addr() && p.PID() != 0 {
+					leader = p
+				}
+			}
+		}
+		for _, s := range servers {
+			for _, p := range f.Servers() {
+				if leader != nil && p != leader && s.Addr == p.Addr() && p.PID() != 0 {
+					f.follower.Store(&s.Registry)
+				}
+			}
+		}
+		return fmt.Sprint(servers, err), leader != nil
+	})
+	return leader
+}
+
+// failOver kills the leader, and starts it again only when another server has taken over.
+func (f *forge) failOver(app string) {
+	f.T.Helper()
+	old := f.findLeader()
+	all, err := f.GitConnections(f.T.Context(), api.AppName(app))
+	old.Kill()
+	must(f.T, err)
+	next := f.findLeader()
+	run := all[0].Runs[0]
+	f.T.Logf("%s takes over from %s; run %d for %s was %s", next.Name(), old.Name(), run.Number, run.Target, run.Status)
+	must(f.T, old.Start())
 }
 
 // clone is a working copy of a new repository of ann.
@@ -264,21 +303,28 @@ func (f *forge) approve(app, commit string, step func()) {
 	f.Must("proposals", "approve", id, "-a", app)
 }
 
-// TestGit takes a change from its push to production: with webhooks, without, and while the leader is killed.
+// TestGit takes a change from its push to production, on three servers: with webhooks through the router and at a
+// follower, without any, and while one leader after the other is killed.
 func TestGit(t *testing.T) {
-	f := startForge(t)
-	for _, way := range []struct{ name, poll string }{{"hooks", "1h"}, {"dropped", "1s"}, {"killed", "1s"}} {
+	f := startForge(t, rig.Config{Place: rig.OnLoopback, Servers: 3, Nodes: 1})
+	for _, way := range []struct{ name, poll string }{
+		{"hooks", "1h"}, {"dropped", "1s"}, {"follower", "1h"}, {"killed", "1s"},
+	} {
 		t.Run(way.name, func(t *testing.T) {
 			f := *f
 			f.Test = f.On(t)
 			f.drop.Store(way.name == "dropped")
 			f.addHost(way.poll)
 			before, step := f.delivered.Load(), func() {}
-			if way.name == "killed" {
-				step = func() { f.Servers()[0].Kill(); f.Launch() }
+			switch way.name {
+			case "follower":
+				f.findLeader()
+			case "killed":
+				f.findLeader()
+				step = func() { f.failOver(way.name) }
 			}
 			fromPushToProduction(f.newRepository(way.name), step)
-			if got := f.delivered.Load() - before; way.name == "hooks" && got == 0 || way.name == "dropped" && got > 1 {
+			if got := f.delivered.Load() - before; way.name != "dropped" && got == 0 || way.name == "dropped" && got > 1 {
 				t.Errorf("the rack got %d webhooks", got) // one of the way before may have been on its way
 			}
 		})
@@ -394,7 +440,7 @@ func throughAFork(c clone) {
 
 // TestGitMask gives a preview the data of its app, which the code of the pull request sees only when they are masked.
 func TestGitMask(t *testing.T) {
-	f := startForge(t, "postgres")
+	f := startForge(t, rig.Config{Place: rig.InOneProcess}, "postgres")
 	f.addHost("1s")
 	c := f.newRepository("shop")
 	c.write("slipway.yml", "resources: {db: {type: postgres, image: postgres}}\n"+pageManifest+`    resources: [db]
@@ -430,7 +476,7 @@ func TestGitMask(t *testing.T) {
 func TestBenchPush(t *testing.T) {
 	report := bench.To(t, "SLIPWAY_BENCH_PUSH")
 	*all, *giteaDir = true, cmp.Or(*giteaDir, "../../bin/tools/gitea")
-	f := startForge(t)
+	f := startForge(t, rig.Config{Place: rig.InOneProcess})
 	f.addHost("1h")
 	c := f.newRepository("speed")
 	c.Must("apps", "create", "typed")
