@@ -455,7 +455,7 @@ func TestGitMask(t *testing.T) {
 	sql := func(app, text string) string {
 		return c.Must("run", "tools", "-a", app, "--", "sh", "-c", `psql "$DB_URL" -Atc "`+text+`"`)
 	}
-	sql("shop", "create table people as select 'ann' as name")
+	sql("shop", "create table people as select 'ann' || '-in-production' as name")
 	c.Must("resources", "backup", "db", "-a", "shop")
 	c.Must("previews", "enable", "-a", "shop", "--service", "tools", "--mask", "false")
 	second := c.commit("two")
@@ -469,6 +469,19 @@ func TestGitMask(t *testing.T) {
 	if preview, own := sql("shop-pr-1", "table people"), sql("shop", "table people"); !strings.Contains(preview, "masked") ||
 		!strings.Contains(own, "ann") {
 		t.Errorf("the preview has %q, the app %q", preview, own)
+	}
+	c.awaitRun("shop", "shop-pr-1", second, api.RunLive)
+	// A superuser can read the files of the database, with its dead tuples and its WAL.
+	inFiles := func(app string) bool {
+		said := sql(app, "checkpoint; create temp table found (file text); "+
+			"copy found from program 'grep -rla ann-in-pro[d]uction . || true'; select 'files: ' || count(*) from found")
+		if !strings.Contains(said, "files: ") {
+			t.Fatal(said)
+		}
+		return !strings.Contains(said, "files: 0")
+	}
+	if preview, own := inFiles("shop-pr-1"), inFiles("shop"); preview || !own {
+		t.Errorf("the row of production is in the files of the preview: %t, and of the app: %t", preview, own)
 	}
 }
 

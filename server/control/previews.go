@@ -180,3 +180,26 @@ func (s *Server) RunPreviewHook(ctx context.Context, run *api.GitRun) error {
 		Command: []string{"sh", "-ec", command}, RequestId: fmt.Sprint("hook/", a.Release)})
 	return pb.FromError(err)
 }
+
+// BackUpPreview starts one backup of each database of a preview that was filled from a backup, unless the caller has.
+func (s *Server) BackUpPreview(ctx context.Context, run *api.GitRun) error {
+	v, _, err := s.previewsOf(ctx, run)
+	if err != nil {
+		return err
+	}
+	a, ok := v.Preview(run.App, run.Pull)
+	if !ok {
+		return nil
+	}
+	actor := s.request(ctx, "").actor
+	own := func(b *api.Backup) bool { return b.Author == actor }
+	for _, r := range v.Volumes(a.Name) {
+		if r.Resource == "" || r.Restore == nil || slices.ContainsFunc(v.Backups(a.Name, r.Service), own) {
+			continue
+		}
+		if _, err := s.CreateBackup(ctx, &pb.ObjectRequest{App: string(a.Name), Id: r.Name()}); err != nil {
+			return pb.FromError(err)
+		}
+	}
+	return nil
+}

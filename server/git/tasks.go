@@ -23,6 +23,7 @@ type Rack interface {
 	ImportIntoPreview(ctx context.Context, r *api.GitRun) error
 	StartPreview(ctx context.Context, r *api.GitRun) error
 	RunPreviewHook(ctx context.Context, r *api.GitRun) error
+	BackUpPreview(ctx context.Context, r *api.GitRun) error
 }
 
 // job is one attempt at a task.
@@ -76,6 +77,8 @@ func (j job) advance(ctx context.Context, kind git.TaskKind, r *api.GitRun) erro
 		return j.Rack.StartPreview(as, r)
 	case git.Hook:
 		return j.Rack.RunPreviewHook(j.As(ctx, git.HookActor, r.Target), r)
+	case git.Dump:
+		return j.Rack.BackUpPreview(j.As(ctx, git.HookActor, r.Target), r)
 	default:
 		return j.build(as, r)
 	}

@@ -114,11 +114,57 @@ func (p *pass) mask(r *api.GitRun, a *api.App) {
 	case !d.Status.Ended():
 	case d.Status != api.DeploySucceeded:
 		p.abandon(r, a, "its databases did not start: "+d.Cause)
+	case slices.ContainsFunc(p.v.Backups(a.Name, ""), isMasked): // the record of the command may be gone
+		p.reload(r, a)
 	default:
-		if failure := p.hook(r, a); failure != "" {
+		if done, failure := p.hook(r, a); done {
+			p.reload(r, a)
+		} else if failure != "" {
 			p.abandon(r, a, "the mask command has failed: "+failure)
 		}
 	}
+}
+
+// isMasked reports whether a backup of a preview was made after its mask command had succeeded.
+func isMasked(b *api.Backup) bool { return b.Author == HookActor }
+
+// reload backs up each database that was masked, and restores that into a new generation. The old files still have
+// the rows of production, in dead tuples and in the WAL, and the code of a pull request could read them as superuser.
+func (p *pass) reload(r *api.GitRun, a *api.App) {
+	for _, volume := range p.v.Volumes(a.Name) {
+		if volume.Resource == "" || volume.Restore == nil {
+			continue
+		}
+		backups, restore := p.v.Backups(a.Name, volume.Service), volume.Restore
+		i := slices.IndexFunc(backups, isMasked)
+		if i < 0 {
+			p.task(Dump, r.Number)
+			return
+		}
+		switch b := backups[i]; {
+		case b.Status == api.BackupRunning, volume.Restoring():
+		case !b.Status.Kept():
+			p.abandon(r, a, fmt.Sprintf("the masked data of %s were not backed up: %s", volume.Name(), b.Message))
+		case restore.Backup != b.ID || restore.Message == state.RestoreInterrupted:
+			p.do(state.BeginRestore{Key: volume.Key(), Backup: b.ID, Suffix: p.IDs.Suffix()})
+		case restore.Status != api.RestoreDone:
+			p.abandon(r, a, fmt.Sprintf("the masked data of %s were not restored: %s", volume.Name(), restore.Message))
+		case p.switched(volume):
+			continue
+		}
+		return
+	}
+	p.do(state.ReadyPreview{App: a.Name})
+}
+
+// switched reports whether no process has an older generation of a database any more.
+func (p *pass) switched(volume *api.VolumeRecord) bool {
+	for q := range p.v.LiveOf(volume.Key()) {
+		if q.Kind == api.KindService && q.Node != "" && q.Generation != volume.Current.Number {
+			return false
+		}
+	}
+	return true
 }
 
 // fill restores the last backup of each database that has one, and then starts the databases.
@@ -171,24 +217,25 @@ func (p *pass) seed(r *api.GitRun, unwanted string) {
 	case p.g.Previews.Seed == "":
 		p.do(state.ReadyPreview{App: a.Name})
 	default:
-		if failure := p.hook(r, a); failure != "" {
+		if done, failure := p.hook(r, a); done {
+			p.do(state.ReadyPreview{App: a.Name})
+		} else if failure != "" {
 			p.move(r, api.RunFailed, fmt.Sprintf("the seed command has failed: %s; see: slipway logs -a %s", failure, a.Name))
 		}
 	}
 }
 
-// hook runs the command for the data of a preview once, and returns why it has failed; "" if it has not.
-func (p *pass) hook(r *api.GitRun, a *api.App) (failure string) {
+// hook runs the command for the data of a preview once. It returns whether it has succeeded, or why it has failed.
+func (p *pass) hook(r *api.GitRun, a *api.App) (done bool, failure string) {
 	for q := range p.v.ProcessesOfApp(a.Name) {
 		if q.Run == nil || q.Run.Author != HookActor {
 			continue
 		}
 		switch o := q.Observed; {
 		case q.Live():
-			return ""
+			return false, ""
 		case o.State == api.StateExited && o.ExitCode == 0 && q.Desired == api.DesiredRun:
-			p.do(state.ReadyPreview{App: a.Name})
-			return ""
+			return true, ""
 		case q.Release == a.Release:
 			failure = fmt.Sprintf("process %s: %s", q.ID, o.Message)
 		}
@@ -196,7 +243,7 @@ func (p *pass) hook(r *api.GitRun, a *api.App) (failure string) {
 	if failure == "" {
 		p.task(Hook, r.Number)
 	}
-	return failure
+	return false, failure
 }
 
 // tellPulls keeps the comments up to date, and forgets the pull requests that are closed.

@@ -67,6 +67,7 @@ const (
 	Import  TaskKind = "import"  // give the preview the build that its app runs
 	Start   TaskKind = "start"   // deploy that, which starts only the databases
 	Hook    TaskKind = "hook"    // run the command for the data of the preview
+	Dump    TaskKind = "dump"    // back up its databases, after they were masked
 	Status  TaskKind = "status"  // tell the host of the run
 	Comment TaskKind = "comment" // edit the comment of the pull request
 )
