@@ -39,7 +39,7 @@ func (w *imageBuilder) Build(ctx context.Context, a *api.Assignment) (map[api.Se
 	if w.pushed != nil && a.Build.Options.Promote {
 		pushed = func(services []api.ServiceName, image api.Image) { w.pushed(newImage{a.App, services, image}) }
 	}
-	return w.builder.Build(ctx, build.Job{
+	return build.Outlast(ctx, build.Job{
 		App: a.App, Build: *a.Build, Fetch: w.fetch, Pushed: pushed,
 		Log: func(stream, text string) {
 			s := logfmt.Stdout
@@ -48,7 +48,7 @@ func (w *imageBuilder) Build(ctx context.Context, a *api.Assignment) (map[api.Se
 			}
 			log.Write(s, time.Now(), []byte(text+"\n"))
 		},
-	})
+	}, w.builder.Build)
 }
 
 // fetch streams the source of a build from a server.

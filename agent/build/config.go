@@ -126,10 +126,10 @@ type Registry struct {
 // for other hosts, such as a redirect to a bucket, go there without credentials. If dial is nil, the default is used.
 func (r Registry) client(dial stepnet.DialFunc) (*http.Client, error) {
 	if r.Machine != "" {
-		return &http.Client{Transport: &http.Transport{
+		return &http.Client{Transport: rereader{&http.Transport{
 			DialContext: dial, DialTLSContext: machine.RegistryDialer(r.Machine, machine.DialFunc(dial)),
 			MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second,
-		}}, nil
+		}}}, nil
 	}
 	config := &tls.Config{ServerName: r.ServerName, MinVersion: tls.VersionTLS12}
 	if len(r.CA) > 0 {
