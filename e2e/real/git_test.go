@@ -339,10 +339,10 @@ func TestGit(t *testing.T) {
 func fromPushToProduction(c clone, step func()) {
 	staging, production := c.name, c.name+"-production"
 	follow := func(target, commit string) api.GitRun {
-		c.awaitRun(staging, target, commit, api.RunQueued)
-		step()
-		c.awaitRun(staging, target, commit, api.RunDeploying)
-		step()
+		for _, status := range []api.GitRunStatus{api.RunQueued, api.RunBuilding, api.RunDeploying} {
+			c.awaitRun(staging, target, commit, status)
+			step()
+		}
 		return c.awaitRun(staging, target, commit, api.RunLive)
 	}
 	first := c.begin()
