@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
 
@@ -45,11 +46,16 @@ func Outlast(
 	}
 }
 
-// registryLost reports whether a request to the rack's registry got no answer. The engine sends only the text of an
-// error, in which net/http has quoted the URL. The lines after the first are the output of a step.
+// lostText matches a request to the rack's registry that got no answer, whose URL net/http has quoted, and a push
+// that went on at a server which does not know its beginning.
+var lostText = regexp.MustCompile(`"https://` + regexp.QuoteMeta(api.RackHost) +
+	`/v2/|failed to push .*blob (upload )?unknown|BLOB_UPLOAD_UNKNOWN`)
+
+// registryLost reports whether a build has lost the server whose registry it used. The engine sends only the text of
+// an error. The lines after the first are the output of a step.
 func registryLost(err error) bool {
 	first, _, _ := strings.Cut(err.Error(), "\n")
-	return strings.Contains(first, `"https://`+api.RackHost+"/v2/")
+	return lostText.MatchString(first)
 }
 
 // sourceWatch notes whether the transfer of a source has broken.
