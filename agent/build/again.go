@@ -46,10 +46,10 @@ func Outlast(
 	}
 }
 
-// lostText matches a request to the rack's registry that got no answer, whose URL net/http has quoted, and a push
-// that went on at a server which does not know its beginning.
+// lostText matches a request to the rack's registry that got no answer, whose URL net/http has quoted, a push
+// that went on at a server which does not know its beginning, and a new image that only the lost server has.
 var lostText = regexp.MustCompile(`"https://` + regexp.QuoteMeta(api.RackHost) +
-	`/v2/|failed to push .*blob (upload )?unknown|BLOB_UPLOAD_UNKNOWN`)
+	`/v2/|failed to push .*blob (upload )?unknown|BLOB_UPLOAD_UNKNOWN|read manifest .*MANIFEST_UNKNOWN`)
 
 // registryLost reports whether a build has lost the server whose registry it used. The engine sends only the text of
 // an error. The lines after the first are the output of a step.

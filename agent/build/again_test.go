@@ -26,6 +26,7 @@ func TestABuildOutlastsAServer(t *testing.T) {
 		"the source is missing": {source: api.Errorf(api.CodeNotFound, "none"), times: 9, tries: 1},
 		"a push breaks":         {build: lost, times: 1, tries: 2},
 		"a push changes server": {build: errors.New("failed to push x: unknown: blob upload unknown"), times: 1, tries: 2},
+		"the image is lost":     {build: errors.New("read manifest x: GET y: MANIFEST_UNKNOWN"), times: 1, tries: 2},
 		"no server comes back":  {build: lost, times: 9, tries: triesMax},
 		"a step says the same":  {build: errors.New("RUN ended with exit code 1\n  " + lost.Error()), times: 9, tries: 1},
 	} {
