@@ -17,7 +17,7 @@ func (s CLI) workflowsCommand() *cobra.Command {
 	p, branch := PromoteFlags{}, ""
 	run := s.NewCommand(shell.Command{
 		Use: "run ID", Short: "Run a pipeline", Args: shell.Between(1, 1), Example: "  slipway workflows run production",
-		Long: "Promote through a pipeline, as `slipway promote --from` does. For a git connection, start the\n" +
+		Long: "Promote through a pipeline, as `slipway promote --from APP` does. For a git connection, start the\n" +
 			"deployment of a branch; `slipway git` shows how far it is.",
 		Run: func(ctx context.Context, args []string) error {
 			rack, err := s.Connect(ctx)
