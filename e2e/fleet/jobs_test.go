@@ -28,6 +28,11 @@ func TestBenchJobs(t *testing.T) {
 		n++
 		return r.deployed("web", fmt.Sprintf(web, n))
 	}
+	for _, app := range []api.AppName{"web", "batch"} {
+		if _, err := r.CreateApp(r.ctx, app); err != nil {
+			t.Fatal(err)
+		}
+	}
 	r.deployed("batch", "jobs:\n  work: {image: fleet/worker:1, cpu: 1000, memory: 64}\n")
 	usual := bench.Median([]time.Duration{deploy(), deploy(), deploy()})
 	before, _ := r.peakMemory()
@@ -64,7 +69,7 @@ func (r *rack) deployed(app api.AppName, manifest string) time.Duration {
 	if err != nil {
 		r.T.Fatal(err)
 	}
-	release, err := rig.Build(r.ctx, r.Client, app, manifest)
+	release, err := rig.BuildAgain(r.ctx, r.Client, app, manifest)
 	if err != nil {
 		r.T.Fatal(err)
 	}

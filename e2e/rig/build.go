@@ -14,6 +14,11 @@ func Build(ctx context.Context, c *client.Client, app api.AppName, manifest stri
 	if _, err := c.CreateApp(ctx, app); err != nil {
 		return "", err
 	}
+	return BuildAgain(ctx, c, app, manifest)
+}
+
+// BuildAgain is Build for an app that exists.
+func BuildAgain(ctx context.Context, c *client.Client, app api.AppName, manifest string) (api.ReleaseID, error) {
 	b, err := c.CreateBuild(ctx, app, client.Build{Manifest: manifest, ManifestFile: "convox.yml"})
 	for err == nil && !b.Status.Ended() {
 		select {
