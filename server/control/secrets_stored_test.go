@@ -16,6 +16,7 @@ func TestStoredSecretsLoseNothing(t *testing.T) {
 		Drains: map[api.ResourceName]api.DrainTarget{"logs": {URL: "tcp://logs.test:514"}}, Placeholders: true,
 		Logins:  map[api.ServiceName]api.DatabaseLogin{"resource-db": env},
 		Imports: map[api.ResourceName]string{"db": "y"},
+		Jobs:    map[api.JobName]api.JobSecrets{"j": {Command: []string{"x"}}},
 	}
 	for field, value := range reflect.ValueOf(all).Fields() {
 		if value.IsZero() {
