@@ -22,7 +22,8 @@ func TestBenchJobs(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_JOBS")
 	r := start(t, 4*benchLimit)
 	r.fleet(Config{Nodes: *jobNodes, Capacity: roomy})
-	const web = "services:\n  s:\n    image: fleet/worker:1\n    scale: {count: 10, cpu: 10, memory: 16}\n    variables: {N: '%d'}\n"
+	const web = "services:\n  s:\n    image: fleet/worker:1\n    scale: {count: 10, cpu: 10, memory: 16}\n    variables: {N: '%d'}\n" +
+		"    deployment: {watch: 1}\n"
 	n := 0
 	deploy := func() time.Duration {
 		n++
