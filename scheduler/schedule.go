@@ -92,6 +92,7 @@ type run struct {
 	builds   map[api.NodeID][]builder // started by this plan
 	victims  map[api.ProcessID]bool   // evicted by this plan
 	promised map[int32]bool           // nodes with room reserved for copies that wait
+	hasTasks map[int32]bool           // see runsTasks
 	// settled has the nodes where this plan places processes with volumes, by their home.
 	settled map[api.ServiceKey]api.NodeID
 	draft

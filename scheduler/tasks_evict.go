@@ -17,14 +17,22 @@ const enoughWays = 16
 
 func isTask(p *api.Process) bool { return p.Kind == api.KindTask }
 
-// runsTasks reports whether a node has tasks.
+// runsTasks reports whether a node has tasks. A plan reads each node once, however many processes wait for it.
 func (r *run) runsTasks(i int32) bool {
+	if has, known := r.hasTasks[i]; known {
+		return has
+	}
+	if r.hasTasks == nil {
+		r.hasTasks = map[int32]bool{}
+	}
+	r.hasTasks[i] = false
 	for p := range r.state.TransientOn(r.cluster.ids[i]) {
 		if isTask(p) {
-			return true
+			r.hasTasks[i] = true
+			break
 		}
 	}
-	return false
+	return r.hasTasks[i]
 }
 
 // displace makes tasks give way to a one-off, a hook or a build that found no node. It returns what that waits for
