@@ -198,7 +198,7 @@ func TestEveryCommandSurvivesTheLog(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if diff := cmp.Diff(in, out, cmp.AllowUnexported(api.Texts{})); diff != "" {
+		if diff := cmp.Diff(in, out, cmp.AllowUnexported(api.Texts{}, state.Job{})); diff != "" {
 			t.Errorf("%s does not survive the log:\n%s", name, diff)
 		}
 	}
@@ -243,7 +243,10 @@ func fill(v reflect.Value, depth int) {
 		v.SetMapIndex(key, value)
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fill(v.Field(i), depth)
+			// A job has marks that count only in memory. No other command may have a field that the log drops.
+			if v.Type().Field(i).IsExported() || v.Type() != reflect.TypeFor[state.Job]() {
+				fill(v.Field(i), depth)
+			}
 		}
 	}
 }
