@@ -100,7 +100,12 @@ func (a archive) unpack(ctx context.Context, b *base, into target) error {
 			words.Replace(b.flavour), words.Replace(flavour))
 	}
 	return pipe(func(w io.Writer) error { return a.copyBase(ctx, b, w) }, func(r io.Reader) error {
-		return into.shell(ctx, unpackScript, r, nil)
+		err := into.shell(ctx, unpackScript, r, nil)
+		if _, exited := errors.AsType[*remote.ExitError](err); exited {
+			// tar can stumble over damage before the checksum at the end shows it. Then pipe returns that error.
+			_, _ = io.Copy(io.Discard, r)
+		}
+		return err
 	})
 }
 
