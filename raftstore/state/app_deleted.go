@@ -270,17 +270,7 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	if err != nil {
 		return err
 	}
-	if _, ok := c.App(d.App.Name); ok {
-		return api.Errorf(api.CodeConflict,
-			"there is an app %q again; to have the one before back, delete this one first, and then: slipway apps undelete %s",
-			d.App.Name, d.ID)
-	}
-	if err := c.checkConsoleHost(string(d.App.Name) + "." + c.rack.Domain); err != nil {
-		return err
-	}
-	closes := d.App.Closed || d.App.Confined ||
-		slices.ContainsFunc(d.Releases, func(r api.Release) bool { return r.ID == d.App.Release && hasClosed(&r) })
-	if err := c.checkIsolation(closes); err != nil {
+	if err := c.checkUndelete(d); err != nil {
 		return err
 	}
 	c.eraseDeletedApp(d.ID)
@@ -292,18 +282,7 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	if a.Expires.Before(c.at) {
 		a.Expires = time.Time{} // or it would be deleted again at once
 	}
-	for _, r := range d.Releases {
-		c.saveRelease(r)
-	}
-	for _, b := range d.Builds {
-		c.saveBuild(b)
-	}
-	for _, s := range d.Services {
-		if spec, ok := c.Spec(a.Release, s.Key.Service); ok && len(spec.DependsOn) > 0 {
-			s.Want = nil // the deployment starts it in its turn
-		}
-		c.saveService(s)
-	}
+	c.undeleteReleases(d)
 	if err := c.admit(&a); err != nil {
 		return err
 	}
@@ -316,6 +295,49 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	for _, channel := range d.Channels {
 		c.saveChannel(channel)
 	}
+	c.undeleteData(d, &a)
+	c.settleApp(a.Name)
+	c.event("app.undeleted", a.Name, string(a.Name), "")
+	if a.Release == "" {
+		return nil
+	}
+	return c.createDeployment(CreateDeployment{Deployment: api.Deployment{ID: cmd.Deployment, App: a.Name,
+		Release: a.Release, Author: c.actor}})
+}
+
+// checkUndelete returns why a deleted app cannot come back.
+func (c *change) checkUndelete(d *DeletedApp) *api.Error {
+	if _, ok := c.App(d.App.Name); ok {
+		return api.Errorf(api.CodeConflict,
+			"there is an app %q again; to have the one before back, delete this one first, and then: slipway apps undelete %s",
+			d.App.Name, d.ID)
+	}
+	if err := c.checkConsoleHost(string(d.App.Name) + "." + c.rack.Domain); err != nil {
+		return err
+	}
+	closes := d.App.Closed || d.App.Confined ||
+		slices.ContainsFunc(d.Releases, func(r api.Release) bool { return r.ID == d.App.Release && hasClosed(&r) })
+	return c.checkIsolation(closes)
+}
+
+// undeleteReleases brings back the releases, builds and services of a deleted app.
+func (c *change) undeleteReleases(d *DeletedApp) {
+	for _, r := range d.Releases {
+		c.saveRelease(r)
+	}
+	for _, b := range d.Builds {
+		c.saveBuild(b)
+	}
+	for _, s := range d.Services {
+		if spec, ok := c.Spec(d.App.Release, s.Key.Service); ok && len(spec.DependsOn) > 0 {
+			s.Want = nil // the deployment starts it in its turn
+		}
+		c.saveService(s)
+	}
+}
+
+// undeleteData brings back the volumes and backups of a deleted app, which is a again.
+func (c *change) undeleteData(d *DeletedApp, a *api.App) {
 	for _, p := range d.VolumeProcesses {
 		c.saveProcess(p)
 	}
@@ -327,15 +349,8 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	}
 	if c.Format() >= FormatVolumes {
 		c.adoptVolumes(a.Name) // if it was deleted before that format
-		c.noteBackupLimits(&a)
+		c.noteBackupLimits(a)
 	}
-	c.settleApp(a.Name)
-	c.event("app.undeleted", a.Name, string(a.Name), "")
-	if a.Release == "" {
-		return nil
-	}
-	return c.createDeployment(CreateDeployment{Deployment: api.Deployment{ID: cmd.Deployment, App: a.Name,
-		Release: a.Release, Author: c.actor}})
 }
 
 func (c *change) purgeApp(cmd PurgeApp) *api.Error {

@@ -77,49 +77,17 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 			"release %s became the active one of app %q meanwhile; look at it and try again: slipway releases -a %s",
 			a.Release, a.Name, a.Name)
 	}
-	r, ok := c.Release(d.Release)
-	if !ok || r.App != d.App {
-		var known []string
-		for r := range c.Releases(d.App) {
-			known = append(known, string(r.ID))
-		}
-		return api.NotFound("release", string(d.Release), known)
-	}
-	if len(r.Services) == 0 {
-		return api.Errorf(api.CodeInvalid, "release %s has no services; build the app first: slipway build -a %s", r.ID,
-			a.Name)
-	}
-	if _, ok := c.Deployment(d.ID); ok {
-		return api.Errorf(api.CodeConflict, "deployment %s exists already", d.ID)
-	}
-	if err := c.checkGates(&a, r); err != nil {
+	r, err := c.releaseOf(a.Name, d.Release)
+	if err != nil {
 		return err
 	}
-	if err := c.CheckHosts(a.Name, r.Services); err != nil {
-		return err
-	}
-	if err := c.checkPurged(&a, r.Services); err != nil {
-		return err
-	}
-	if err := c.checkHomes(&a, r); err != nil {
-		return err
-	}
-	if err := c.checkIsolation(hasClosed(r)); err != nil {
-		return err
-	}
-	if err := c.CheckRollback(r, cmd.Repeats); err != nil {
+	if err := c.checkDeployment(&a, r, cmd); err != nil {
 		return err
 	}
 	hosts := c.hostsIn(r.ID)
 	if old, ok := c.Deployment(a.Deployment); ok && !old.Status.Ended() {
 		hosts = c.hostsIn(r.ID, old.Release)
-		over := *old
-		over.Status, over.Ended = api.DeploySuperseded, c.at
-		over.Cause = "release " + string(d.Release) + " was promoted"
-		c.stopRehearsal(&over)
-		c.saveDeployment(over)
-		c.noteUntold(&over)
-		c.event("deployment.superseded", a.Name, string(over.ID), over.Cause)
+		c.supersede(*old, d.Release)
 	}
 	d.Created, d.Status, d.Previous, d.Progress = c.at, api.DeployRunning, a.Release, c.at
 	if !cmd.AtOnce {
@@ -140,6 +108,55 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	c.settleHosts(hosts, a.Name)
 	c.event("deployment.started", a.Name, string(d.ID), "release "+string(d.Release))
 	return nil
+}
+
+// releaseOf returns a release of an app.
+func (v *View) releaseOf(app api.AppName, id api.ReleaseID) (*api.Release, *api.Error) {
+	if r, ok := v.Release(id); ok && r.App == app {
+		return r, nil
+	}
+	var known []string
+	for r := range v.Releases(app) {
+		known = append(known, string(r.ID))
+	}
+	return nil, api.NotFound("release", string(id), known)
+}
+
+// checkDeployment returns why a release of an app cannot be deployed now.
+func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeployment) *api.Error {
+	if len(r.Services) == 0 {
+		return api.Errorf(api.CodeInvalid, "release %s has no services; build the app first: slipway build -a %s", r.ID,
+			a.Name)
+	}
+	if _, ok := c.Deployment(cmd.Deployment.ID); ok {
+		return api.Errorf(api.CodeConflict, "deployment %s exists already", cmd.Deployment.ID)
+	}
+	if err := c.checkGates(a, r); err != nil {
+		return err
+	}
+	if err := c.CheckHosts(a.Name, r.Services); err != nil {
+		return err
+	}
+	if err := c.checkPurged(a, r.Services); err != nil {
+		return err
+	}
+	if err := c.checkHomes(a, r); err != nil {
+		return err
+	}
+	if err := c.checkIsolation(hasClosed(r)); err != nil {
+		return err
+	}
+	return c.CheckRollback(r, cmd.Repeats)
+}
+
+// supersede ends a deployment because another release is promoted.
+func (c *change) supersede(over api.Deployment, by api.ReleaseID) {
+	over.Status, over.Ended = api.DeploySuperseded, c.at
+	over.Cause = "release " + string(by) + " was promoted"
+	c.stopRehearsal(&over)
+	c.saveDeployment(over)
+	c.noteUntold(&over)
+	c.event("deployment.superseded", over.App, string(over.ID), over.Cause)
 }
 
 func (c *change) cancelDeployment(cmd CancelDeployment) *api.Error {

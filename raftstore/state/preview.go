@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -126,6 +127,23 @@ func (v *View) previewed(a *api.App) *api.App {
 	return nil
 }
 
+// unmasked reports whether an app is a preview that may have data of production.
+func (v *View) unmasked(app api.AppName) bool {
+	a, ok := v.App(app)
+	return ok && a.Preview != nil && a.Preview.Stage == api.PreviewUnmasked
+}
+
+// HasOldData reports whether a node may still have an older generation of a volume of an app.
+func (v *View) HasOldData(a *api.App) bool {
+	for p := range v.ProcessesOf(api.ServiceKey{}) {
+		if p.Run != nil &&
+			(strings.HasPrefix(p.Run.Purge, string(a.Name)+"@") || strings.HasPrefix(p.Run.Purge, VolumeDir(a)+"/")) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(v.Volumes(a.Name), func(r *api.VolumeRecord) bool { return len(r.Older) > 0 })
+}
+
 func (c *change) savePull(p Pull) {
 	put(c, &c.pulls, pullKey(p.App, p.Number), &p)
 	c.changes.MarkApp(p.App)
@@ -227,6 +245,9 @@ func (cmd ReadyPreview) changeGit(c *change) *api.Error {
 	}
 	if a.Preview == nil || a.Preview.Stage == "" {
 		return api.Errorf(api.CodeConflict, "app %s is no preview that waits for its data", a.Name)
+	}
+	if c.unmasked(a.Name) && c.HasOldData(&a) {
+		return api.Errorf(api.CodeConflict, "a node still has the data of preview %s from before they were masked", a.Name)
 	}
 	ready := *a.Preview
 	ready.Stage, a.Preview = "", &ready

@@ -142,6 +142,9 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 	}
 	if old.Node != "" {
 		old.Until = c.at.Add(api.KeptGeneration)
+		if c.unmasked(r.App) { // it has the data of production, so nobody may go back to it
+			old.Until, old.Unfinished = c.at, true
+		}
 		r.Older = slices.Insert(r.Older, 0, old)
 	}
 	g.Since, g.Until, g.Moved = c.at, time.Time{}, false

@@ -26,9 +26,11 @@ type shop struct {
 	made   int
 }
 
-func newShop(t *testing.T, format uint32) *shop {
+func newShop(t *testing.T, format uint32) *shop { return newShopOf(t, format, api.App{Name: "shop"}) }
+
+func newShopOf(t *testing.T, format uint32, app api.App) *shop {
 	s := &shop{State: New(), t: t, now: time.Unix(1_000_000, 0).UTC()}
-	s.must(RaiseFormat{To: format}, CreateApp{App: api.App{Name: "shop"}})
+	s.must(RaiseFormat{To: format}, CreateApp{App: app})
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
 		s.must(RegisterNode{Node: api.Node{ID: id, Name: "host-" + string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	}

@@ -104,6 +104,8 @@ func (p *pass) mask(r *api.GitRun, a *api.App) {
 	switch {
 	case p.g.Previews.Mask == "":
 		p.abandon(r, a, "its data were not masked yet, and previews have no mask command any more")
+	case slices.ContainsFunc(p.v.Backups(a.Name, ""), func(b *api.Backup) bool { return !isMasked(b) }):
+		p.abandon(r, a, "somebody has backed up its data before they were masked")
 	case len(builds) == 0:
 		p.task(Import, r.Number)
 	case builds[0].Status == api.BuildFailed:
@@ -130,6 +132,7 @@ func isMasked(b *api.Backup) bool { return b.Author == HookActor }
 
 // reload backs up each database that was masked, and restores that into a new generation. The old files still have
 // the rows of production, in dead tuples and in the WAL, and the code of a pull request could read them as superuser.
+// The preview is ready when its node has removed them.
 func (p *pass) reload(r *api.GitRun, a *api.App) {
 	for _, volume := range p.v.Volumes(a.Name) {
 		if volume.Resource == "" || volume.Restore == nil {
@@ -154,7 +157,9 @@ func (p *pass) reload(r *api.GitRun, a *api.App) {
 		}
 		return
 	}
-	p.do(state.ReadyPreview{App: a.Name})
+	if !p.v.HasOldData(a) {
+		p.do(state.ReadyPreview{App: a.Name})
+	}
 }
 
 // switched reports whether no process has an older generation of a database any more.

@@ -1,0 +1,25 @@
+package state
+
+import (
+	"testing"
+
+	"slipway/api"
+)
+
+func TestAPreviewIsReadyOnlyWithoutItsUnmaskedData(t *testing.T) {
+	s := newShopOf(t, FormatApart, api.App{Name: "shop",
+		Preview: &api.PreviewOf{App: "production", Pull: 1, Stage: api.PreviewUnmasked}})
+	old := s.start(database, 1, "n1")
+	s.backUp("K1", "preview:hook", "")
+	filler, end := s.fill("K1", "n1")
+	s.end(filler)
+	s.must(end)
+	s.end(old)
+	id, ready := s.record(database).ID, ReadyPreview{App: "shop"}
+	s.refuses(RevertVolume{App: "shop", Volume: id, Generation: 1}, "no older generation 1")
+	s.refuses(ready, "before they were masked")
+	s.must(DropGeneration{App: "shop", Volume: id, Generation: 1, Processes: []api.ProcessID{"q1"}})
+	s.refuses(ready, "before they were masked") // the node has not removed the files yet
+	s.end("q1")
+	s.must(ready)
+}
