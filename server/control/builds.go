@@ -70,19 +70,34 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb
 func (s *Server) createBuild(
 	ctx context.Context, r *pb.CreateBuildRequest, id api.BuildID, authors []string,
 ) (*pb.Document, error) {
+	req := s.request(ctx, r.GetRequestId())
+	v, build, err := s.checkBuild(ctx, r, cmp.Or(id, req.ids.Build()), nil)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
+	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build}); err != nil {
+		return nil, pb.Error(err)
+	}
+	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(build.ID)})
+}
+
+// checkBuild returns the build that a request would create if the app had some more variables. It proposes nothing.
+func (s *Server) checkBuild(
+	ctx context.Context, r *pb.CreateBuildRequest, id api.BuildID, more map[string]string,
+) (*state.View, *api.Build, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, nil, err
 	}
 	if a.Deleting {
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name))
+		return nil, nil, api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
-	req := s.request(ctx, r.GetRequestId())
 	files, err := s.describeConfigs(ctx, r.GetSource(), r.GetManifest())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, nil, err
 	}
-	build, err := s.newBuild(v, a, cmp.Or(id, req.ids.Build()), r, release{files: files})
+	build, err := s.newBuild(v, a, id, r, release{files: files, more: more})
 	if err == nil {
 		err = s.checkSource(build.Services, r.GetSource())
 	}
@@ -92,34 +107,31 @@ func (s *Server) createBuild(
 	if err == nil && build.Options.Rehearse {
 		err = checkRehearsable(v, build.Services)
 	}
-	if err != nil {
-		return nil, pb.Error(err)
+	if err == nil && build.Options.Promote {
+		err = s.checkPromotable(ctx, v, build)
 	}
-	if build.Options.Promote {
-		if err := s.checkHosts(ctx, v, a.Name, build.Services); err != nil {
-			return nil, pb.Error(err)
-		}
-		if err := s.checkVersions(ctx, v, a.Name, build.Services, nil); err != nil {
-			return nil, pb.Error(err)
-		}
-		if err := v.CheckQuota(planned(a.Name, build.Services)); err != nil {
-			return nil, pb.Error(err)
-		}
-		if err := checkPrivileges(v, build.Services); err != nil {
-			return nil, pb.Error(err)
-		}
+	return v, build, err
+}
+
+// checkPromotable returns an error if a build could not be deployed.
+func (s *Server) checkPromotable(ctx context.Context, v *state.View, b *api.Build) error {
+	if err := s.checkHosts(ctx, v, b.App, b.Services); err != nil {
+		return err
 	}
-	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
-	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build}); err != nil {
-		return nil, pb.Error(err)
+	if err := s.checkVersions(ctx, v, b.App, b.Services, nil); err != nil {
+		return err
 	}
-	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(build.ID)})
+	if err := v.CheckQuota(planned(b.App, b.Services)); err != nil {
+		return err
+	}
+	return checkPrivileges(v, b.Services)
 }
 
 // remarkMax limits each text that a user gives with a build, in bytes, because lists show them.
 const remarkMax = 4 << 10
 
-// newBuild checks a request and creates the record of the build. Of its release, lenient, moves and files are given.
+// newBuild checks a request and creates the record of the build. Of its release, lenient, moves, files and more
+// are given.
 func (s *Server) newBuild(
 	v *state.View, a *api.App, id api.BuildID, r *pb.CreateBuildRequest, of release,
 ) (*api.Build, error) {
@@ -137,6 +149,11 @@ func (s *Server) newBuild(
 	env := map[string]string{}
 	if newest, ok := newestRelease(v, a.Name); ok {
 		if env, err = s.releaseEnv(newest); err != nil {
+			return nil, err
+		}
+	}
+	if len(of.more) > 0 {
+		if env, err = changedEnv(env, &pb.SetEnvRequest{Set: of.more}); err != nil {
 			return nil, err
 		}
 	}

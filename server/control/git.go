@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -268,7 +270,10 @@ func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c Commit) (er
 			return err
 		}
 	}
-	if err := cmp.Or(s.setVariables(ctx, run.Target, c.Set), s.renewPreview(ctx, run)); err != nil {
+	if err := s.renewPreview(ctx, run); err != nil {
+		return err
+	}
+	if err := s.setCommitVariables(ctx, run, r, c.Set); err != nil {
 		return err
 	}
 	_, account, _ := strings.Cut(run.Author, ":")
@@ -277,6 +282,27 @@ func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c Commit) (er
 		return nil
 	}
 	return pb.FromError(err)
+}
+
+// setCommitVariables gives an app the variables of a Compose file, unless the build would be refused: they would go
+// out with the next deployment of other code. The variables of previews win.
+func (s *Server) setCommitVariables(
+	ctx context.Context, run *api.GitRun, r *pb.CreateBuildRequest, set map[string]string,
+) error {
+	v := s.cfg.Store.View()
+	if a, ok := v.Preview(run.App, run.Pull); ok && !a.Preview.Fork {
+		if g, ok := v.GitConnection(run.App); ok && g.Previews != nil {
+			set = maps.Clone(set)
+			maps.DeleteFunc(set, func(name, _ string) bool { return slices.Contains(g.Previews.Variables, name) })
+		}
+	}
+	if _, exists := v.Build(run.Build); exists || len(set) == 0 {
+		return nil
+	}
+	if _, _, err := s.checkBuild(ctx, r, run.Build, set); err != nil {
+		return err
+	}
+	return s.setVariables(ctx, run.Target, set)
 }
 
 func (s *Server) setVariables(ctx context.Context, app api.AppName, set map[string]string) error {

@@ -33,6 +33,8 @@ type release struct {
 	built []api.ServiceSpec
 	// made has the variables that were generated for the build.
 	made map[string]string
+	// more has variables that the app will get before the build is created.
+	more map[string]string
 }
 
 // setBuild changes the build of the release; "" keeps it.
