@@ -16,8 +16,8 @@
 // the child. The relay opens TCP connections from the machine's own namespace, to every address except loopback,
 // link-local (where clouds keep credentials), the machine's own addresses and the networks in Config.Deny. The engine
 // itself is in that network too, so the same rule applies to ADD of a URL, git and foreign registries. Only the rack's
-// registry has a separate connection. Names are resolved by the machine's name servers. UDP, ICMP and IPv6 do not get
-// out. Nothing is changed on the machine: no bridge, address, route, firewall rule or sysctl.
+// registry has a separate connection. Names are resolved by the machine's name servers. UDP, ICMP, IPv6 and NFS do not
+// get out. Nothing is changed on the machine: no bridge, address, route, firewall rule or sysctl.
 //
 // More limits:
 // - "# syntax=" lines are ignored, and entitlements (host network, insecure steps) are not given.

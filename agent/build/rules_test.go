@@ -43,6 +43,13 @@ func TestEgress(t *testing.T) {
 	}
 }
 
+func TestBuildsCannotReachNFS(t *testing.T) {
+	e := stepnet.Egress{Local: func() ([]net.Addr, error) { return nil, nil }}
+	if nfs, web := e.Control("tcp", "192.0.2.7:2049", nil), e.Control("tcp", "192.0.2.7:443", nil); nfs == nil || web != nil {
+		t.Errorf("NFS: %v, HTTPS: %v", nfs, web)
+	}
+}
+
 func TestProxyOfTheEnvironment(t *testing.T) {
 	t.Setenv("HTTPS_PROXY", "http://proxy.example:3128")
 	t.Setenv("NO_PROXY", "near.example")

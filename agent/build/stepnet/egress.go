@@ -47,6 +47,18 @@ func (e Egress) Check(addr netip.Addr) error {
 	return nil
 }
 
+// nfsPort is closed to builds. They have the address of their node, so an NFS server would give them all that it may
+// mount.
+const nfsPort = 2049
+
+// CheckPort is Check for an address with a port.
+func (e Egress) CheckPort(to netip.AddrPort) error {
+	if to.Port() == nfsPort {
+		return fmt.Errorf("builds may not reach %s, the port of NFS", to)
+	}
+	return e.Check(to.Addr())
+}
+
 // Control checks a connection after its name has been resolved, so that no later DNS answer can replace the address
 // that was checked.
 func (e Egress) Control(_, address string, _ syscall.RawConn) error {
@@ -54,7 +66,7 @@ func (e Egress) Control(_, address string, _ syscall.RawConn) error {
 	if err != nil {
 		return err
 	}
-	return e.Check(ap.Addr())
+	return e.CheckPort(ap)
 }
 
 // ProxyFunc returns the function that chooses the proxy of a request, from HTTPS_PROXY and the like in the environment.

@@ -151,7 +151,7 @@ func (r *Relay) relay(ctx context.Context, in *net.TCPConn) error {
 	if dst.Addr().String() == hubAddr && dst.Port() == dnsPort {
 		return r.serveDNSOverTCP(ctx, in)
 	}
-	if err := r.Egress.Check(dst.Addr()); err != nil {
+	if err := r.Egress.CheckPort(dst); err != nil {
 		return in.SetLinger(0) // Close sends a reset
 	}
 	out, err := r.Host.Dial(ctx, "tcp", dst.String())
