@@ -264,10 +264,12 @@ isolation: node
 	scripts/firewalls.sh bin/tools/firewalls
 	$(GO) test -count=1 -timeout 60m -v -run TestIsolation ./e2e/cluster -args -isolation -firewalls $(CURDIR)/bin/tools/firewalls
 
-## teams: one team tries to harm another, on a rack of two nodes; some minutes
+## teams: one team tries to harm another, on a rack of two nodes and an NFS server, which is only unpacked; some minutes
 teams: node
+	@scripts/install.sh mkfs.ext4
+	scripts/unpack.sh bin/tools/nfs nfs-ganesha nfs-ganesha-mem libnfs-utils libnfs13
 	$(GO) test -count=1 -run TestLinkLocalAddressesAreClosed ./agent/network
-	$(GO) test -count=1 -timeout 30m -v -run TestTeams ./e2e/cluster -args -teams
+	$(GO) test -count=1 -timeout 30m -v -run TestTeams ./e2e/cluster -args -teams -nfs $(CURDIR)/bin/tools/nfs
 
 ## nomad: three job files run on Nomad, from conda-forge, with Debian's Docker, which is only unpacked; then they are
 ##     imported, and must give the same results on a rack

@@ -3,10 +3,9 @@ package cluster
 import (
 	"flag"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +17,8 @@ import (
 
 var shareRack = flag.Bool("teams", false, "run TestTeams, which takes minutes")
 
-// shared is a rack of two nodes. Team red tries to harm team blue, whose app blog must keep its processes.
+// shared is a rack of two nodes. Team red tries to harm team blue, whose app blog must keep its processes and its
+// data.
 type shared struct {
 	*isolated
 	secrets map[string]string // of the teams' tokens
@@ -31,38 +31,65 @@ func TestTeams(t *testing.T) {
 	}
 	data := []string{t.TempDir(), smallDisk(t), t.TempDir()}
 	r := shared{&isolated{rack: &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 2, Data: data})}}, map[string]string{}}
-	r.BaseImages("busybox")
+	r.BaseImages("busybox", "postgres", "redis", "memcached")
 	for _, team := range []string{"red", "blue"} {
 		r.Must("teams", "create", team, "--cpu", "500", "--memory", "4GiB", "--series", "1500")
 		_, secret, err := r.CreateToken(t.Context(), client.NewToken{Name: team, Role: api.RoleDeployer, Teams: []api.TeamName{api.TeamName(team)}})
 		r.must(err)
 		r.secrets[team] = secret
 	}
-	r.deploys("blue", "blog", blog(""))
+	r.Must("apps", "create", "blog", "--team", "blue")
+	r.Must("env", "set", "ANNA_PASSWORD=swordfish", "-a", "blog")
+	r.deploys("blue", "blog", blog)
 	r.deploys("blue", "feed", "services:\n  web:"+serves)
 	r.deploys("red", "shop", "services:\n  web:"+serves)
 	r.put("wiki", "services:\n  web:"+serves)
-	before := fmt.Sprint(r.copies("blog")[0].ID, r.copies("blog")[1].ID)
+	r.fillDatabases()
+	before := r.processesOfBlog()
 	for _, step := range []struct {
 		name string
 		run  func(shared)
 	}{
-		{"network", shared.network}, {"NFS", shared.nfs}, {"priority", shared.priority}, {"series", shared.series},
-		{"builds", shared.builds}, {"disk", shared.disk},
+		{"network", shared.network}, {"databases", shared.databases}, {"NFS", shared.nfs}, {"priority", shared.priority},
+		{"series", shared.series}, {"builds", shared.builds}, {"disk", shared.disk},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			r := shared{&isolated{rack: &rack{r.On(t)}}, r.secrets}
 			step.run(r)
-			if now := fmt.Sprint(r.copies("blog")[0].ID, r.copies("blog")[1].ID); now != before {
+			if now := r.processesOfBlog(); now != before {
 				t.Errorf("blog has %s, and had %s", now, before)
 			}
 			r.reaches("blog", "blog", hello)
+			r.hasItsData()
 		})
 	}
 }
 
-func blog(more string) string {
-	return "services:\n  web:" + serves + more + "    tls: {redirect: false}\n    whitelist: 192.0.2.0/24\n"
+const blog = `resources:
+  database: {type: postgres, options: {version: 15, cpu: 20, mem: 128}}
+  queue: {type: redis, options: {version: 7, cpu: 20, mem: 32}}
+  cache: {type: memcached, image: memcached, options: {cpu: 20, mem: 32}}
+services:
+  web:` + serves + `    resources: [database, queue, cache]
+    tls: {redirect: false}
+    whitelist: 192.0.2.0/24
+    http: {auth: {anna: ANNA_PASSWORD}}
+`
+
+// servicesOfBlog returns the copies and databases of blog that are ready.
+func (r shared) servicesOfBlog() []api.ProcessInfo {
+	all, err := r.Processes(r.T.Context(), client.ProcessFilter{App: "blog"})
+	r.must(err)
+	return slices.DeleteFunc(all, func(p api.ProcessInfo) bool { return !p.Ready || p.Kind != api.KindService })
+}
+
+func (r shared) processesOfBlog() string {
+	var all []string
+	for _, p := range r.servicesOfBlog() {
+		all = append(all, fmt.Sprint(p.Service, "/", p.ID))
+	}
+	slices.Sort(all)
+	return fmt.Sprint(all)
 }
 
 // as runs the CLI with the token of a team.
@@ -107,37 +134,33 @@ func (r shared) network() {
 	}
 }
 
-// nfs has a web server at the port of NFS, on the host of the rack's server.
-func (r shared) nfs() {
-	host := r.Servers()[0].Host
-	at := host.Addr().String()
-	var l net.Listener
-	r.must(host.Within(func() (err error) { l, err = net.Listen("tcp", at+":2049"); return err }))
-	defer l.Close()
-	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, hello) }))
-	r.gets("wiki", "http://"+at+":2049/", hello)
-	r.gets("shop", "http://"+at+":2049/", refused)
-	r.Must("teams", "set", "blue", "--nfs", at+":/blue")
-	r.refuses("services:\n  web:"+serves+"    volumeOptions:\n      - nfs: {server: "+at+", path: /blue, mountPath: /data}\n",
-		"no NFS directory of team red")
-}
-
 func (r shared) priority() {
+	large := "services:\n  web:" + strings.Replace(serves, "cpu: 20", "cpu: 900", 1)
 	r.refuses("services:\n  web:"+serves+"    priority: 100\n", "the quota of team red allows 50")
-	r.refuses("services:\n  web:"+strings.Replace(serves, "cpu: 20", "cpu: 900", 1), "the quota of team red for cpu is 0.5")
+	r.refuses(large, "the quota of team red for cpu is 0.5")
+	r.refuses(large+"    priority: 100\n", "the quota of team red")
 }
 
-// series has copies that name 900 new series for each scrape.
+// series has four copies on one node, which name more series than the node could keep.
 func (r shared) series() {
-	r.deploys("red", "churn", "services:\n  web:"+strings.Replace(serves, "exec httpd -f",
-		`(while sleep 3; do seq 900 | sed "s/.*/calls{id=\"&-$(date +%s)\"} 1/" >/tmp/m; mv /tmp/m /tmp/w/metrics; done) & exec httpd -f`, 1)+
+	r.deploys("red", "churn", "services:\n  web:"+strings.NewReplacer("exec httpd -f",
+		`(while sleep 3; do seq 990 | sed "s/.*/calls{id=\"&-$(date +%s)\"} 1/" >/tmp/m; mv /tmp/m /tmp/w/metrics; done) & exec httpd -f`,
+		"count: 2", "count: 4", "distinct_hosts", "node.name = "+r.Nodes()[1].Name()).Replace(serves)+
 		"    metrics: {path: /metrics}\n")
+	r.Await("25 scrapes of 990 series", 5*time.Minute, func() (string, bool) {
+		time.Sleep(5 * time.Second) // polls: a scrape comes every 15 seconds
+		out := r.Must("metrics", "--query", "sum by (app) (sum_over_time(up[1h])) >= 25", "--json", "-a", "churn")
+		return out, strings.Contains(out, `"churn"`)
+	})
 	r.says("metrics --query count(calls) -a churn", "series of app churn are missing")
 	r.deploys("blue", "feed", "services:\n  web:"+serves+"    metrics: {path: /metrics}\n")
-	r.says("metrics --query jobs --json -a feed", `"service"`)
+	for _, p := range r.copies("feed") {
+		r.says("metrics --query jobs --json -a feed", string(p.ID))
+	}
 	if out := r.Must("metrics", "--query", "jobs", "-a", "feed"); strings.Contains(out, "missing") {
 		r.T.Errorf("feed is warned:\n%s", out)
 	}
+	r.must(r.DeleteApp(r.T.Context(), "churn"))
 }
 
 func (r shared) builds() {
