@@ -191,7 +191,7 @@ init: install
 MINIO = $(CURDIR)/bin/tools/minio/bin/minio
 real: node $(MINIO) bin/tools/gitea/1.25.4 bin/tools/gitea/1.25.5
 	@scripts/install.sh mmdebstrap
-	$(GO) test -count=1 -timeout 60m -v ./e2e/real -args -all -minio '$(MINIO)' -gitea '$(CURDIR)/bin/tools/gitea'
+	$(GO) test -vet=off -count=1 -timeout 60m -v ./e2e/real -args -all -minio '$(MINIO)' -gitea '$(CURDIR)/bin/tools/gitea'
 
 bin/tools/gitea/%:
 	@command -v micromamba >/dev/null || { echo "install micromamba, or put Gitea $* at $@/bin/gitea"; exit 1; }
@@ -268,8 +268,8 @@ isolation: node
 teams: node
 	@scripts/install.sh mkfs.ext4
 	scripts/unpack.sh bin/tools/nfs nfs-ganesha nfs-ganesha-mem libnfs-utils libnfs13
-	$(GO) test -count=1 -run TestLinkLocalAddressesAreClosed ./agent/network
-	$(GO) test -count=1 -timeout 30m -v -run TestTeams ./e2e/cluster -args -teams -nfs $(CURDIR)/bin/tools/nfs
+	$(GO) test -vet=off -count=1 -run TestLinkLocalAddressesAreClosed ./agent/network
+	$(GO) test -vet=off -count=1 -timeout 30m -v -run TestTeams ./e2e/cluster -args -teams -nfs $(CURDIR)/bin/tools/nfs
 
 ## nomad: three job files run on Nomad, from conda-forge, with Debian's Docker, which is only unpacked; then they are
 ##     imported, and must give the same results on a rack

@@ -55,8 +55,8 @@ ALLOWED_HOST_LIST = loopback
 LEVEL = Warn
 `
 
-// Start starts the program of Gitea.
-func Start(t *testing.T, program string) *Server {
+// Start starts the program of Gitea, with some more lines in its settings.
+func Start(t *testing.T, program string, more ...string) *Server {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "gitea")
 	port := ports.For(t, 1)[0]
@@ -64,7 +64,8 @@ func Start(t *testing.T, program string) *Server {
 	s.must(err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	s.must(exec.Command("cp", program, filepath.Join(dir, "gitea")).Run()) // its own directory may be closed to others
-	s.must(os.WriteFile(filepath.Join(dir, "app.ini"), fmt.Appendf(nil, settings, dir, port), 0o600))
+	ini := fmt.Sprintf(settings, dir, port) + strings.Join(more, "\n") + "\n"
+	s.must(os.WriteFile(filepath.Join(dir, "app.ini"), []byte(ini), 0o600))
 	if os.Geteuid() == 0 {
 		s.must(os.Chown(dir, nobody, nobody))
 		s.must(os.Chown(filepath.Join(dir, "app.ini"), nobody, nobody))

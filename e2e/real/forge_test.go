@@ -37,14 +37,15 @@ type forge struct {
 	hooks  string
 }
 
-func startForge(t *testing.T, cfg rig.Config, images ...string) *forge {
+// startForge starts both. Gitea gets some more lines in its settings.
+func startForge(t *testing.T, cfg rig.Config, settings ...string) *forge {
 	if !*all {
 		t.Skip("takes long; see: make real")
 	}
 	f := &forge{Test: rig.Start(t, cfg), drop: new(atomic.Bool), delivered: new(atomic.Int64),
 		follower: new(atomic.Pointer[string]), pushed: new(atomic.Pointer[time.Time])}
-	f.BaseImages(append(images, "busybox")...)
-	f.gitea = gitea.Start(t, filepath.Join(*giteaDir, "1.25.5", "bin", "gitea"))
+	f.BaseImages("busybox")
+	f.gitea = gitea.Start(t, filepath.Join(*giteaDir, "1.25.5", "bin", "gitea"), settings...)
 	f.gitea.AddUser("ann")
 	f.gitea.AddUser("stranger")
 	f.token = f.gitea.AddUser("bot")

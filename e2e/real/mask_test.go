@@ -11,7 +11,8 @@ import (
 
 // TestGitMask gives a preview the data of its app, which the code of the pull request sees only when they are masked.
 func TestGitMask(t *testing.T) {
-	f := startForge(t, rig.Config{Place: rig.InOneProcess}, "postgres")
+	f := startForge(t, rig.Config{Place: rig.InOneProcess})
+	f.BaseImages("postgres")
 	f.addHost("1s")
 	c := f.newRepository("shop")
 	c.write("slipway.yml", "resources: {db: {type: postgres, image: postgres}}\n"+pageManifest+`    resources: [db]
