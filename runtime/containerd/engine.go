@@ -48,6 +48,7 @@ type Engine struct {
 	client *client.Client
 
 	pulls     runtime.Singleflight[runtime.ImageInfo]
+	unpacking layerLocks
 	removals  runtime.Singleflight[struct{}]
 	described sync.Map // digest.Digest → description, of existing images
 	filling   sync.Mutex

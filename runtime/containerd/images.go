@@ -47,14 +47,23 @@ func (e *Engine) Pull(
 	return info, err
 }
 
-// fetch pulls an image from the registry. Fetches resume where the last one stopped, so corrupt data from a broken
-// response would make every retry fail. Such data is deleted, and the fetch is retried once.
-func (e *Engine) fetch(ctx context.Context, ref string) (err error) {
+// fetch pulls an image from the registry. Manifests and configurations resume where the last fetch stopped, so corrupt
+// data from a broken response would make every retry fail. Such data is deleted, and the fetch is retried once.
+func (e *Engine) fetch(ctx context.Context, ref string) error {
 	resolver := docker.NewResolver(docker.ResolverOptions{Hosts: e.cfg.Hosts})
+	layers, err := resolver.Fetcher(ctx, ref)
+	if err != nil {
+		return fetchError(ref, err)
+	}
+	puller, err := e.puller(layers)
+	if err != nil {
+		return fmt.Errorf("image %s: %w", ref, err)
+	}
 	for range 2 {
-		_, err = e.client.Pull(ctx, ref, client.WithPullUnpack, client.WithPullSnapshotter(snapshotter),
+		_, err = puller.Pull(ctx, ref, client.WithPullUnpack, client.WithPullSnapshotter(snapshotter),
 			client.WithResolver(resolver),
-			client.WithImageHandlerWrapper(registryOnly))
+			client.WithUnpackOpts([]client.UnpackOpt{client.WithUnpackDuplicationSuppressor(&e.unpacking)}),
+			client.WithImageHandlerWrapper(func(h images.Handler) images.Handler { return registryOnly(skipLayers(h)) }))
 		if err == nil {
 			return nil
 		}
@@ -119,7 +128,7 @@ func fetchError(ref string, err error) error {
 		return api.Errorf(api.CodeNotFound, "image %s: not in the registry: %w", ref, err)
 	case isDamaged(err):
 		return api.Errorf(api.CodeInvalid, "image %s is damaged: %w", ref, err)
-	case network, answered, errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
+	case network, answered, errors.Is(err, errCut), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		return api.Errorf(api.CodeUnavailable, "image %s: the registry does not answer: %w", ref, err)
 	}
 	return fmt.Errorf("image %s: %w", ref, classify(err))

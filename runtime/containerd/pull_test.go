@@ -117,11 +117,8 @@ func TestPullRefusesHostileImages(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ref := m.hostile(t, change)
 			want := api.CodeInvalid
-			switch name {
-			case "layer smaller than said":
+			if name == "layer smaller than said" {
 				want = api.CodeUnavailable // a connection that was cut looks like this
-			case "digest that is a path":
-				want = api.CodeNotFound
 			}
 			if info, err := m.engine.Pull(t.Context(), ref, nil); api.CodeOf(err) != want {
 				t.Errorf("got %+v, %v (code %q), want code %q", info, err, api.CodeOf(err), want)
