@@ -83,6 +83,9 @@ func (s streamer) Apply(
 	if broken := d.finish(); broken != nil {
 		return ocispec.Descriptor{}, broken
 	}
+	if _, ofDisk := errors.AsType[unix.Errno](err); ofDisk {
+		err = errors.New(err.Error()) // an Errno is a net.Error, for which fetchError would blame the registry
+	}
 	return unpacked, err
 }
 

@@ -98,6 +98,13 @@ func TestPullUnpacksLayersWhileTheyArrive(t *testing.T) {
 			t.Errorf("%d fetches", fetches.Load())
 		}
 	})
+	t.Run("an error of the disk is not one of the registry", func(t *testing.T) {
+		ref := m.push(t, runtimetest.Image{Files: []runtimetest.File{{Name: strings.Repeat("x", 300)}}})
+		_, err := m.engine.Pull(t.Context(), ref, nil)
+		if err == nil || api.CodeOf(err) == api.CodeUnavailable || !strings.Contains(err.Error(), "file name too long") {
+			t.Errorf("got %v (code %q)", err, api.CodeOf(err))
+		}
+	})
 	for name, c := range map[string]struct {
 		spoilt, cut bool
 		times       int32 // for how many requests
