@@ -45,13 +45,16 @@ func (c *check) run(ctx context.Context, now func() time.Time) api.ProbeResult {
 	return r
 }
 
+// refused is the error of a probe that has found the port closed.
+const refused = "connection refused: nothing listens there"
+
 // explain turns an error into a short message for users.
 func explain(err error, timeout time.Duration) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("no answer within %s", timeout)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused: nothing listens there"
+		return refused
 	}
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err

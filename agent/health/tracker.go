@@ -18,6 +18,9 @@ const (
 	// eagerGrowth is the factor by which each interval is longer than the last one. A process is found to be ready
 	// within a fifth of the time that it took to start, and is probed only about thirty times in its first second.
 	eagerGrowth = 1.2
+	// While its port is closed, a new process is probed after each fiftieth of its age, or after closedPauseMin.
+	closedPart     = 50
+	closedPauseMin = 100 * time.Millisecond
 	// A command costs more than a connection. Until it passes, the pause before the next one is a fifth of the age of
 	// the process, within these limits, and no shorter than the last one took.
 	commandPauseMin = 50 * time.Millisecond

@@ -54,19 +54,44 @@ type watcher struct {
 
 // repeat runs a check until ctx ends, or it is no longer needed.
 func (w *watcher) repeat(ctx context.Context, c *check, probed func(api.ProbeResult)) {
+	awaited := c.kind != KindLiveness // until its first success
+	r := c.run(ctx, time.Now)
 	for n := 0; ctx.Err() == nil; n++ {
-		r, wait, done := c.run(ctx, time.Now), time.Second, false
-		if ctx.Err() == nil && r.Kind != "" {
+		wait, done := time.Second, false
+		if r.Kind != "" {
+			awaited = awaited && r.Error != ""
 			probed(r)
 			w.mu.Lock()
 			w.tell(w.tracker.Step(r))
 			wait, done = w.tracker.Interval(c.kind, n), w.tracker.Done(c.kind)
 			w.mu.Unlock()
 		}
-		if done || !pause(ctx, wait) {
+		if done {
 			return
 		}
+		r = w.next(ctx, c, time.Now().Add(wait), awaited && r.Error == refused)
 	}
+}
+
+// next returns the result of the probe that is due at a time. While the port of a new process is closed, it also
+// probes before, which costs that process nothing. Of those probes only a success counts, so a process that takes
+// long to start is found to be ready at once, and has as much time as its checks allow.
+func (w *watcher) next(ctx context.Context, c *check, due time.Time, closed bool) api.ProbeResult {
+	for closed {
+		wait := max(closedPauseMin, time.Since(w.tracker.started)/closedPart)
+		if wait >= time.Until(due) || !pause(ctx, wait) {
+			break
+		}
+		r := c.run(ctx, time.Now)
+		if r.Error == "" {
+			return r
+		}
+		closed = r.Error == refused
+	}
+	if !pause(ctx, time.Until(due)) {
+		return api.ProbeResult{}
+	}
+	return c.run(ctx, time.Now)
 }
 
 // tell reports a status that has news.
