@@ -20,6 +20,7 @@ part 1-rack SLIPWAY_BENCH ./e2e/rack
 part 1-data SLIPWAY_BENCH_DATA ./e2e/rack TestBenchData
 part 1-point SLIPWAY_BENCH_POINT ./e2e/rack TestBenchPoint
 part 1-volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
+part 1-image SLIPWAY_BENCH_IMAGE ./e2e/cluster TestBenchImage
 part 1-floating SLIPWAY_BENCH_FLOATING ./e2e/cluster TestBenchFloating
 part 1-scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
 part 1-tasks SLIPWAY_BENCH_TASKS ./e2e/rack TestBenchTasks
