@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -16,11 +17,14 @@ import (
 	"slipway/internal/isolation"
 )
 
+var benchRounds = flag.Int("rounds", 15, "how many streams TestBench sends with the rules, and without")
+
 // TestBench measures a closed rack of 10,000 processes in 1,000 apps, each of which allows two others: what the rules
 // cost a TCP stream to a closed service, and how long a change takes. The measurements alternate.
 func TestBench(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_FIREWALL")
-	const rounds, apps, processes, changes = 15, 1000, 10_000, 100
+	const apps, processes, changes = 1000, 10_000, 100
+	rounds := *benchRounds
 	r := newRack(t, network.DirectNever)
 	from, to := r.start(0, "shop/web"), r.start(1, "bank/api")
 	policy := allow("bank", "shop")

@@ -3,6 +3,7 @@ package firewall
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -79,8 +80,8 @@ type rule struct {
 	callers          []uint32
 }
 
-func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) *rule {
-	r := &rule{app: n.of(k.App), closed: p.ClosedBy(k) != isolation.None, confined: p.Apps[k.App].Confined}
+func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) rule {
+	r := rule{app: n.of(k.App), closed: p.ClosedBy(k) != isolation.None, confined: p.Apps[k.App].Confined}
 	if r.closed || r.confined {
 		for _, app := range p.Callers(k) {
 			r.callers = append(r.callers, n.of(app))
@@ -98,16 +99,13 @@ func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) *rule {
 	return r
 }
 
-func (r *rule) equal(o *rule) bool {
-	return r == o || r != nil && o != nil && r.app == o.app && r.closed == o.closed && r.confined == o.confined &&
-		r.team == o.team && slices.Equal(r.callers, o.callers)
+func (r rule) equal(o rule) bool {
+	return r.app == o.app && r.closed == o.closed && r.confined == o.confined && r.team == o.team &&
+		slices.Equal(r.callers, o.callers)
 }
 
-// elements returns those of a process with the rule; none for a nil rule.
-func (r *rule) elements(a netip.Addr) (all []element) {
-	if r == nil {
-		return nil
-	}
+// elements returns those of a process with the rule.
+func (r rule) elements(a netip.Addr) (all []element) {
 	all = append(all, element{set: setKnown, addr: a}, element{set: mapApps, addr: a, number: r.app})
 	if r.team != 0 {
 		all = append(all, element{set: mapTeams, addr: a, number: r.team})
@@ -124,24 +122,32 @@ func (r *rule) elements(a netip.Addr) (all []element) {
 	return all
 }
 
+// service is the processes that have one rule.
+type service struct {
+	rule  rule
+	addrs []netip.Addr
+}
+
 // contents is what the sets have. The zero value is empty.
 type contents struct {
-	rules  map[netip.Addr]*rule
-	others map[element]bool // those about ports and nodes
+	services map[api.ServiceKey]service // no address is in two of them
+	others   map[element]bool           // those about ports and nodes
 }
 
 // contentsOf returns the contents for a table, whose processes have owners, and for the processes of the node.
 func contentsOf(
 	t *isolation.Table, owners map[netip.Addr]api.ServiceKey, locals map[api.ProcessID]Process, n numbers,
 ) contents {
-	c := contents{rules: make(map[netip.Addr]*rule, len(owners)), others: map[element]bool{}}
+	c := contents{services: make(map[api.ServiceKey]service, len(t.Processes)), others: map[element]bool{}}
+	claims := 0
+	for _, addrs := range t.Processes {
+		claims += len(addrs)
+	}
 	for key, addrs := range t.Processes {
-		r := ruleOf(&t.Policy, key, n)
-		for _, a := range addrs {
-			if _, owned := owners[a]; owned {
-				c.rules[a] = r
-			}
+		if claims != len(owners) { // an address is listed twice, which is rare
+			addrs = slices.DeleteFunc(slices.Clone(addrs), func(a netip.Addr) bool { return owners[a] != key })
 		}
+		c.services[key] = service{ruleOf(&t.Policy, key, n), addrs}
 	}
 	for _, p := range locals {
 		c.others[element{set: setPorts, link: p.Link}] = true
@@ -156,17 +162,31 @@ func contentsOf(
 	return c
 }
 
-// without returns the elements that c has, and other has not.
-func (c contents) without(other contents) (all []element) {
-	for a, r := range c.rules {
-		if theirs := other.rules[a]; !r.equal(theirs) {
-			same := theirs.elements(a)
-			all = append(all, slices.DeleteFunc(r.elements(a), func(e element) bool { return slices.Contains(same, e) })...)
+// changesTo returns the elements that only c has, and those that only want has.
+func (c contents) changesTo(want contents) (remove, add []element) {
+	old, next := c.apartFrom(want), want.apartFrom(c)
+	for e := range old {
+		if !next[e] {
+			remove = append(remove, e)
 		}
+		delete(next, e)
 	}
-	for e := range c.others {
-		if !other.others[e] {
-			all = append(all, e)
+	return remove, slices.Collect(maps.Keys(next))
+}
+
+// apartFrom returns the elements of c, less those of the services that are the same in other. So a change costs time
+// only for the processes of the services that it touches.
+func (c contents) apartFrom(other contents) map[element]bool {
+	all := map[element]bool{}
+	maps.Copy(all, c.others)
+	for key, s := range c.services {
+		if theirs := other.services[key]; s.rule.equal(theirs.rule) && slices.Equal(s.addrs, theirs.addrs) {
+			continue
+		}
+		for _, a := range s.addrs {
+			for _, e := range s.rule.elements(a) {
+				all[e] = true
+			}
 		}
 	}
 	return all

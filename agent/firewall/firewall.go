@@ -246,15 +246,16 @@ func (f *Firewall) save() {
 // write changes the elements that differ. It replaces the tables only if that is not possible.
 func (f *Firewall) write(ctx context.Context, t *isolation.Table, want contents) error {
 	if f.kernel.conn != nil && t.Policy.Guards() == f.table.Policy.Guards() {
-		remove, add := f.contents.without(want), want.without(f.contents)
+		remove, add := f.contents.changesTo(want)
 		if n := len(remove) + len(add); n == 0 || n <= changeMax && f.kernel.change(remove, add) == nil {
 			f.contents = want
 			return nil
 		}
 	}
 	f.count(ctx)
+	_, all := contents{}.changesTo(want)
 	// A transaction that is killed may still happen, so it runs to its end.
-	if err := f.kernel.replace(context.WithoutCancel(ctx), t, want.without(contents{})); err != nil {
+	if err := f.kernel.replace(context.WithoutCancel(ctx), t, all); err != nil {
 		return err
 	}
 	f.contents = want
