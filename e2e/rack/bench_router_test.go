@@ -16,7 +16,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,7 +32,7 @@ type proxy struct {
 	pid  int
 	url  string
 	cost []float64 // processor time per request, µs
-	p99  string
+	p99  []float64 // ms
 }
 
 // routers compares processor time per request of the rack's router with its peers, on the same
@@ -80,9 +79,10 @@ func routers(t *testing.T, r *rack, rows *bench.Report) {
 			x.measure(t, hosts)
 		}
 	}
-	rows.Add("router_cpu_over_haproxy", bench.Median(ours.cost), "us/req", "haproxy, one thread", bench.Median(peer.cost), "median of 3 x 4 s in turns, wrk -c64, each proxy alone on a processor; p99 "+ours.p99+", haproxy "+peer.p99)
-	rows.Add("router_tls_cpu_over_haproxy", bench.Median(oursTLS.cost), "us/req", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.cost), "same over TLS; p99 "+oursTLS.p99+", haproxy "+peerTLS.p99)
-	rows.Add("router_cpu_over_nethttp", bench.Median(ours.cost), "us/req", "httputil.ReverseProxy", bench.Median(plain.cost), "same, plain; p99 "+plain.p99)
+	rows.Add("router_cpu_over_haproxy", bench.Median(ours.cost), "us/req", "haproxy, one thread", bench.Median(peer.cost), "median of 3 x 4 s in turns, wrk -c64, each proxy alone on a processor; p99 "+ours.tails()+", haproxy "+peer.tails())
+	rows.Add("router_tls_cpu_over_haproxy", bench.Median(oursTLS.cost), "us/req", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.cost), "same over TLS")
+	rows.Add("router_tls_p99_over_haproxy", bench.Median(oursTLS.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.p99), "same, with the handshakes in the measured time; "+oursTLS.tails()+" against "+peerTLS.tails()+"; the goal is 1.25")
+	rows.Add("router_cpu_over_nethttp", bench.Median(ours.cost), "us/req", "httputil.ReverseProxy", bench.Median(plain.cost), "same, plain; p99 "+plain.tails())
 }
 
 // startHAProxy starts the peer, for HTTP and HTTPS, and returns its pid.
@@ -211,15 +211,20 @@ func (x *proxy) measure(t *testing.T, hosts string) {
 	before := cpuTime(x.pid)
 	const script = `mount --bind "$0" /etc/hosts && exec taskset -c 1 wrk -t1 -c64 -d4s --latency "$1"`
 	out, err := exec.Command("unshare", "-m", "sh", "-c", script, hosts, x.url).CombinedOutput()
-	if err != nil || strings.Contains(string(out), "Non-2xx") {
+	if err != nil {
 		t.Fatalf("wrk: %v\n%s", err, out)
 	}
 	used := cpuTime(x.pid) - before
-	m := regexp.MustCompile(`(\d+) requests in`).FindSubmatch(out)
-	tail := regexp.MustCompile(`99%\s+(\S+)`).FindSubmatch(out)
-	if m == nil || tail == nil || number(t, string(m[1])) == 0 {
-		t.Fatalf("wrk: %s", out)
+	load, err := bench.ReadWrk(string(out))
+	if err != nil {
+		t.Fatal(err)
 	}
-	x.cost = append(x.cost, float64(used.Microseconds())/float64(number(t, string(m[1]))))
-	x.p99 = string(tail[1])
+	if load.Errors > 0 {
+		t.Fatalf("wrk has seen errors:\n%s", out)
+	}
+	x.cost = append(x.cost, float64(used.Microseconds())/float64(load.Requests))
+	x.p99 = append(x.p99, load.P99.Seconds()*1e3)
 }
+
+// tails returns the p99 of each round.
+func (x *proxy) tails() string { return fmt.Sprintf("%.1f ms", x.p99) }
