@@ -282,6 +282,11 @@ bin/tools/nomad:
 	@command -v micromamba >/dev/null || { echo "install micromamba, or put Nomad at $@/bin/nomad"; exit 1; }
 	micromamba create -q -y -p $(CURDIR)/$@ --override-channels -c conda-forge nomad=1.11.3
 
+# Traefik, Caddy, nginx, HAProxy and wrk, for the requests of `make peers`.
+.PHONY: proxies
+proxies:
+	scripts/proxies.sh bin/tools/proxies
+
 ## quotas: storage as a limit on ext4 and XFS, in a small virtual machine; a minute
 quotas:
 	@scripts/install.sh qemu-system-x86_64 mkfs.ext4 mkfs.xfs cpio busybox
