@@ -96,7 +96,8 @@ func partChanges(name, text string) (changes [][2]string) {
 	const (
 		value = `(?:"[^"\n]*"|'[^'\n]*')`
 		calls = `((?:mysqli_connect|new mysqli)\s*\()\s*["'](?:` + local + `)["'](?:\s*, *` + value + `){3}`
-		host  = `(?i)(?:host|server)\w*["'\]]* *(?:=>|=|:|,) *["'](?:` + local + `)["']`
+		dsn   = `["'](mysql|pgsql):host=(?:` + local + `);dbname=[\w-]+(;charset=\w+)?["']` // of PDO
+		host  = `(?i)(?:host|server)\w*["'\]]* *(?:=>|=|:|,) *["'](?:` + local + `)["']|` + dsn
 	)
 	read := func(part string) string { return getenv(name, "DATABASE_"+part) }
 	if found := compiled(calls).FindStringSubmatch(text); found != nil && !strings.Contains(found[0], "\n") {
@@ -108,10 +109,15 @@ func partChanges(name, text string) (changes [][2]string) {
 		return nil
 	}
 	near := text[max(at[0]-200, 0):min(at[1]+300, len(text))]
-	for _, p := range [][2]string{
-		{"HOST", `\w*(?:host|server)(?:_?name)?`}, {"USER", `\w*user(?:_?name)?`}, {"PASS", `\w*(?:pass(?:word|wd)?|pwd)`},
-		{"NAME", `(?:\w+_)?(?:db|database)(?:_?name)?`},
-	} {
+	parts := [][2]string{
+		{"USER", `\w*user(?:_?name)?`}, {"PASS", `\w*(?:pass(?:word|wd)?|pwd)`},
+		{"HOST", `\w*(?:host|server)(?:_?name)?`}, {"NAME", `(?:\w+_)?(?:db|database)(?:_?name)?`},
+	}
+	if found := compiled(dsn).FindStringSubmatch(near); found != nil {
+		parts, changes = parts[:2], [][2]string{{found[0],
+			`"` + found[1] + `:host=" . ` + read("HOST") + ` . ";dbname=" . ` + read("NAME") + ` . "` + found[2] + `"`}}
+	}
+	for _, p := range parts {
 		pattern := `(?i)(\b` + p[1] + `["'\]]* *(?:=>|=|:|,) *)` + value
 		all := compiled(pattern).FindAllStringSubmatch(near, -1)
 		if len(all) != 1 || strings.Count(text, all[0][0]) != 1 { // another $password must never get that of the database

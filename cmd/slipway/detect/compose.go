@@ -42,14 +42,15 @@ func Knows(files fs.FS) bool {
 }
 
 // ComposeIsForDevelopment reports whether a directory has the source of an app, and a Compose file that does not run it
-// as in production: it starts only what the app needs, mounts the source, or starts a server for developers.
+// as in production: it starts only what the app needs, mounts the source, starts a server for developers, has an
+// image that is built by hand, or does not care for the data.
 func ComposeIsForDevelopment(files fs.FS) bool {
 	l := newDetector(files, Options{})
 	doc := l.loosely(l.composeFile())
 	if app := composeApp(doc); app != nil && l.mountsSource(app) {
 		return true
 	}
-	builds, develops, tools := false, false, doc != nil
+	builds, develops, tools := false, matches(`^[\w-]*app[\w-]*(?::latest)?$`, publishedApp(doc).peek("image")), doc != nil
 	for _, s := range doc.all("services") {
 		builds = builds || s.at("build") != nil
 		develops = develops || l.mountsSource(s) || s.at("build") != nil && (matches(forDevelopment, s.command("command")) ||
@@ -59,9 +60,24 @@ func ComposeIsForDevelopment(files fs.FS) bool {
 	if app := composeApp(doc); app != nil && matches(`^(?:\./)?(?:Dockerfile)?$`, app.peek("build", "dockerfile")) &&
 		app.at("command") == nil && app.at("build", "target") == nil {
 		l.findDockerfile()
-		develops = develops || l.Build.Dockerfile == Beside
+		develops = develops || l.Build.Dockerfile == Beside || l.composeLacks(doc, app)
 	}
 	return (develops || tools && !builds) && Knows(files)
+}
+
+// composeLacks reports whether a file with only the app and its tools would lose the data of the app, or leave it
+// without tables.
+func (l *detector) composeLacks(doc, app *setting) bool {
+	if slices.ContainsFunc(doc.all("services"), func(s *setting) bool { return s != app && !isTool(s) }) {
+		return false
+	}
+	p, err := Look(l.files, Options{})
+	if err != nil {
+		return false
+	}
+	web := p.Services[0]
+	return len(web.Volumes) > 0 && app.at("volumes") == nil && l.own != nil && len(l.own.volumes) == 0 ||
+		web.Release != "" && !matches(migrations+`|initdb|entrypoint`, l.code(l.composeFile())+l.ownStart())
 }
 
 // mountsSource reports whether a service gets the root, or a directory with code that its image would have too.

@@ -8,7 +8,10 @@ import (
 	"strings"
 )
 
-const dotnetPort = 8080
+const (
+	dotnetPort   = 8080
+	dotnetImages = "mcr.microsoft.com/dotnet/"
+)
 
 // dotnet is an app with ASP.NET Core.
 type dotnet struct {
@@ -23,6 +26,9 @@ func openDotnet(l *detector) (stack, error) {
 		if strings.Contains(text, "Microsoft.NET.Sdk.Web") && !strings.Contains(text, "Microsoft.NET.Test.Sdk") {
 			projects[path.Dir(name)] = name
 		}
+	}
+	if name, _ := l.search(`Sdk\.BlazorWebAssembly`, ".csproj"); len(projects) == 0 && name != "" {
+		return site{l, (&dotnet{l, name}).blazor}, nil
 	}
 	if len(projects) == 0 {
 		return nil, l.notKnown("no project of .NET here is a web server (Microsoft.NET.Sdk.Web)")
@@ -53,6 +59,7 @@ const dotnetDrivers = "postgres Npgsql\nmysql Pomelo MySql\nsqlite Sqlite\n" +
 
 func (d *dotnet) needs() {
 	d.decide("ASP.NET Core", d.project)
+	d.closed = d.own == nil
 	d.readUses(".cs", ".fs")
 	used := func(name string) bool {
 		return d.mentions(`PackageReference Include="[\w.]*`+strings.ReplaceAll(name, ".", `\.`), ".csproj", ".fsproj")
@@ -67,6 +74,9 @@ func (d *dotnet) needs() {
 	}
 	d.databases(found)
 	d.connect()
+	if d.databaseIs("postgres") && d.reads("DATABASE_URL") { // Npgsql takes no URL, so the app takes it apart by hand
+		d.scheme = "postgres"
+	}
 	d.migrations()
 	d.origin = path.Dir(d.project)
 	if name := d.onLoopback(); name != "" { // an endpoint of Kestrel wins over addresses in the source
@@ -79,14 +89,21 @@ func (d *dotnet) needs() {
 	}
 }
 
+const dotnetRedis = "${REDIS_HOST}:${REDIS_PORT},password=${REDIS_PASS}"
+
 // connect sets the connection strings that the source asks for.
 func (d *dotnet) connect() {
 	for name, text := range d.sources(".cs", ".fs") {
-		for _, key := range findAll(`(?:GetConnectionString\(|Add\w*(?:DbContext<\w+>|DataSource)\()"(\w+)"|"ConnectionStrings:(\w+)"`, text) {
+		for _, key := range findAll(`Configuration\["(\w*(?i:redis)\w*(?i:connection_?string))"\]`, text) {
+			if d.resource("redis") != nil {
+				d.set(key, dotnetRedis, name)
+			}
+		}
+		for _, key := range d.connectionNames(text) {
 			value := ""
 			switch {
 			case matches(`(?i)redis|cache`, key):
-				value = when(d.resource("redis") != nil, "${REDIS_HOST}:${REDIS_PORT},password=${REDIS_PASS}")
+				value = when(d.resource("redis") != nil, dotnetRedis)
 			case d.database() != nil:
 				d.wired = true
 				value = "Server=${DATABASE_HOST};Port=${DATABASE_PORT};Database=${DATABASE_NAME};User Id=${DATABASE_USER};Password=${DATABASE_PASS}"
@@ -101,6 +118,22 @@ func (d *dotnet) connect() {
 			}
 		}
 	}
+}
+
+// connectionNames returns those of the connection strings that a source reads in production.
+func (d *dotnet) connectionNames(text string) (names []string) {
+	const reads = `(?:GetConnectionString|Add(?:Npgsql|MySql|Sqlite|Redis)\w*(?:<\w+>)?)\((?:connectionName: )?("\w+"|[A-Z][\w.]+)[,)]|` +
+		`"ConnectionStrings:(\w+")|Add\w*(?:DbContext<\w+>|DataSource)\(("\w+")`
+	text = compiled(`(?s)if *\([\w.]+\.IsDevelopment\(\)\)\s*\{[^{}]*\}`).ReplaceAllString(text, "")
+	for _, name := range findAll(reads, text) {
+		if !strings.HasSuffix(name, `"`) {
+			_, name = d.search(`\bstring `+find(`(\w*)$`, name)+` = "(\w+)"`, ".cs")
+		}
+		if name != "" {
+			names = append(names, strings.Trim(name, `"`))
+		}
+	}
+	return names
 }
 
 // hasConnection reports whether the settings have a connection string that is not for a machine of their author.
@@ -139,30 +172,42 @@ func (d *dotnet) image() error {
 	version := d.version()
 	d.decide(".NET "+version, d.project)
 	d.ignore = append(d.ignore, "**/bin", "**/obj", "**/node_modules")
-	d.closed = true
 	sdk := version
 	if asked := find(`^(\d+\.\d)`, d.loosely("global.json").peek("sdk", "version")); older(version, asked) {
 		sdk = asked
 	}
+	node := ""
+	if matches(`npm |\.esproj`, d.code(d.project)) {
+		node, _ = d.nodeBeside(true)
+	}
 	name := cmp.Or(d.property("AssemblyName"), strings.TrimSuffix(path.Base(d.project), path.Ext(d.project)))
-	d.Dockerfile = fmt.Sprintf(`FROM mcr.microsoft.com/dotnet/sdk:%s AS build
+	d.Dockerfile = fmt.Sprintf(`FROM `+dotnetImages+`sdk:%s AS build
 WORKDIR /src
 %sCOPY . .
 RUN --mount=type=cache,target=/root/.nuget/packages %sdotnet publish %s --configuration Release --output /out
 %s
-FROM mcr.microsoft.com/dotnet/aspnet:%s
+FROM `+dotnetImages+`aspnet:%s
 WORKDIR /app
 COPY --from=build --chown=1000 /out .
 %sENV ASPNETCORE_URLS=http://+:%d ASPNETCORE_FORWARDEDHEADERS_ENABLED=true HOME=/tmp
 USER 1000
 CMD %s
-`, sdk, when(matches(`npm |\.esproj`, d.code(d.project)), apt("npm")),
+`, sdk, node,
 		when(d.has("global.json"), "rm global.json && "), // it may insist on a version that the image has left behind
 		commandLine([]string{d.project}), d.bundleStep(), version,
 		d.linkSQLite(".cs")+"RUN chown 1000 .\n"+d.ownVolumes("1000"),
 		dotnetPort, list([]string{"dotnet", name + ".dll"}))
 	d.serve(d, dotnetPort)
 	return nil
+}
+
+// blazor returns the Dockerfile of an app that runs in the browser alone.
+func (d *dotnet) blazor() string {
+	d.decide("pages that Blazor builds, served by nginx", d.project)
+	d.ignore = append(d.ignore, "**/bin", "**/obj")
+	return "FROM " + dotnetImages + "sdk:" + cmp.Or(d.version(), "8.0") + " AS build\nWORKDIR /src\nCOPY . .\nRUN rm -f global.json && " +
+		"dotnet publish " + commandLine([]string{d.project}) + " --configuration Release --output /out\n\n" +
+		d.nginx("--from=build /out/wwwroot", "", true)
 }
 
 // onLoopback returns the file that makes the server listen on localhost, or "".

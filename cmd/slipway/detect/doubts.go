@@ -152,6 +152,7 @@ var neighbours = [][2]string{
 	{"Kafka", `kafka|sarama`}, {"Cassandra", `cassandra|gocql`}, {"Neo4j", `neo4j`}, {"ClickHouse", `clickhouse`},
 	{"a server of Spring Cloud", `eureka-client|cloud-starter-config`}, {"Keycloak", `keycloak`}, {"Ollama", `ollama`},
 	{"a browser", `"puppeteer"|pyppeteer|chromedp|browsershot`}, {"ffmpeg", `fluent-ffmpeg|php-ffmpeg|streamio`},
+	{"the storage of Netlify", `@netlify/(?:blobs|neon)`},
 	{"wkhtmltopdf", `pdfkit[=>]|wicked_pdf|laravel-snappy`},
 }
 

@@ -32,6 +32,7 @@ func openElixir(l *detector) (stack, error) {
 func (e *elixir) uses(name string) bool { return strings.Contains(e.mix, "{:"+name+",") }
 
 func (e *elixir) needs() {
+	e.closed = e.own == nil // a release has no mix
 	e.readUses(".exs", ".ex")
 	for _, name := range strings.Fields("ECTO_IPV6 POOL_SIZE DNS_CLUSTER_QUERY MIX_TEST_PARTITION") {
 		delete(e.detector.uses, name)
@@ -59,28 +60,39 @@ func (e *elixir) needs() {
 	}
 }
 
-// checkIPv6 warns of what the generator of Fly.io adds: Ecto then looks for its database only by IPv6.
+// flySettings is the file with which the generator of Fly.io names the node, and makes Ecto use only IPv6.
+const flySettings = "rel/env.sh.eex"
+
+// checkIPv6 undoes that in our image, and warns of it in the app's own.
 func (e *elixir) checkIPv6() {
 	const name = "ECTO_IPV6"
+	delete(e.env, name)
+	if e.own == nil {
+		return
+	}
 	var files []string
-	if e.own != nil && e.own.env[name] != "" {
+	if e.own.env[name] != "" && e.database() != nil {
 		files = append(files, e.own.file)
 	}
-	if matches(`export `+name+`=`, e.code("rel/env.sh.eex")) {
-		files = append(files, "rel/env.sh.eex")
+	if matches(`export `+name+`=`, e.code(flySettings)) && e.database() != nil {
+		files = append(files, flySettings)
 	}
-	if e.env[name].value != "" {
-		files = append(files, "slipway.yml")
-	}
-	if len(files) > 0 && e.database() != nil {
+	if len(files) > 0 {
 		e.check("processes have no IPv6, so the app will not reach its database: remove %s from %s", name,
 			strings.Join(files, " and "))
+	}
+	if len(files) > 0 || strings.Contains(e.code(flySettings), "FLY_") {
+		e.lacks = "settings for another network than that of Fly.io"
 	}
 }
 
 // image runs the release in the slim image of the same version, which has the libraries that it was linked with.
 func (e *elixir) image() error {
 	from, version := e.pinned("elixir")
+	if version == "" {
+		from, version = "Dockerfile", find(`ELIXIR_VERSION=(\S+)|hexpm/elixir:(\d\S+)`, e.code("Dockerfile"))
+		version = when(!older(version, "1.15"), version) // Debian no longer serves the packages of older images
+	}
 	if version = find(`^(1\.\d+)`, version); version == "" {
 		version, from = "1.18", "mix.exs"
 		if asked := find(`elixir:\s*"\D*(1\.\d+)`, e.mix); older(version, asked) ||
@@ -90,10 +102,13 @@ func (e *elixir) image() error {
 	}
 	e.decide("Elixir "+version, from)
 	e.ignore = append(e.ignore, "_build", "deps", "assets/node_modules")
-	e.closed = true // a release has no mix
 	steps := "COPY . .\n"
 	if matches(`\{:\w+,`, e.mix) {
 		steps = "RUN mix local.hex --force && mix local.rebar --force\nCOPY . .\nRUN mix deps.get --only prod\n"
+	}
+	if matches(`FLY_|ECTO_IPV6`, e.code(flySettings)) {
+		e.decide("no "+flySettings+" in the image", "it is for the network of Fly.io")
+		steps += "RUN rm " + flySettings + "\n"
 	}
 	if e.loosely("assets/package.json").at("dependencies") != nil {
 		steps = apt("npm") + steps + "RUN npm install --prefix assets\n"

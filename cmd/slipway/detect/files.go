@@ -94,13 +94,19 @@ func (d *directory) first(names ...string) (name, line string) {
 	return "", ""
 }
 
-// pinned returns the version of a language that a file of its own names, or one of asdf or mise, and that file.
+// pinned returns the version of a language that a file of its own names, or one of asdf, mise or another
+// platform, and that file.
 func (d *directory) pinned(tool string, names ...string) (from, version string) {
 	if from, version = d.first(names...); from != "" {
 		return from, version
 	}
 	for _, name := range []string{".tool-versions", "mise.toml", ".mise.toml"} {
 		if version = find(`(?m)^(?:`+tool+`)[\s="']+(\d[\w.-]*)`, d.read(name)); version != "" {
+			return name, version
+		}
+	}
+	for _, name := range []string{"render.yaml", "netlify.toml"} {
+		if version = find(`(?i)\b(?:`+tool+`)_VERSION\s*(?:=|value:)\s*["'~^]*v?(\d[\d.]*)`, d.code(name)); version != "" {
 			return name, version
 		}
 	}

@@ -9,6 +9,7 @@ import (
 // framework is one for Node that builds a server or pages.
 type framework struct {
 	name string
+	from string // the file that shows it, if not package.json
 	// pages is where the pages are, with * for the first directory that has an index.html; "" if there is a server.
 	pages string
 	spa   bool // the pages route in the browser
@@ -33,6 +34,9 @@ func (n *node) frameworkOf(p packageJSON) *framework {
 	switch {
 	case p.uses("@nestjs/core"): // it may have other tools for its tests and manuals
 		return nil
+	case p.uses("@adonisjs/core") && !older(p.version("@adonisjs/core"), "5"): // its build is a whole app
+		return &framework{name: "@adonisjs/core", writes: "build",
+			server: "cd build && node " + when(n.has(p.in("bin/server.ts")), "bin/") + "server.js"}
 	case p.uses("@sveltejs/kit"):
 		return n.svelteKit(p, config("svelte")+config("vite"))
 	case p.uses("nuxt") && older(p.version("nuxt"), "3"):
@@ -41,7 +45,7 @@ func (n *node) frameworkOf(p packageJSON) *framework {
 		return &framework{name: "nuxt", server: "node .output/server/index.mjs", dev: "nuxt dev --host 0.0.0.0 --port PORT",
 			build: "nuxt build", start: "app.vue app/app.vue"}
 	case p.uses("astro"):
-		return astro(config("astro"))
+		return n.astro(p, config("astro"))
 	case p.uses("next"):
 		f := &framework{name: "next", dev: "next dev --hostname 0.0.0.0 --port PORT", build: "next build", writes: ".next",
 			start: "app/page.* src/app/page.* app/(*)/page.* src/app/(*)/page.* pages/index.* src/pages/index.*"}
@@ -103,8 +107,28 @@ func (n *node) siteBuilder(p packageJSON, config func(name string) string) *fram
 		return &framework{name: "Parcel", pages: cmp.Or(find(`-dir[ =]([\w/.-]+)`, build), "dist"), spa: true}
 	case p.uses("html-webpack-plugin") && build != "" && !p.uses("express"):
 		return &framework{name: "webpack", pages: "dist build/*", spa: true}
+	case build == "" && !p.uses("hexo") || p.uses(servers...) && !p.uses("serve"):
+		return nil
+	}
+	for _, f := range plainBuilders {
+		if p.uses(f.name) {
+			return &f
+		}
+	}
+	if dir, from := n.published(); dir != "" && p.dir == "." {
+		return &framework{name: "the script build", pages: dir, from: from, spa: p.uses("react", "vue", "svelte", "preact")}
 	}
 	return nil
+}
+
+// plainBuilders are packages that put pages into a usual directory.
+var plainBuilders = []framework{
+	{name: "hexo", pages: "public", build: "hexo generate", dev: "hexo server --port PORT"},
+	{name: "vuepress", pages: ". -path '*/.vuepress/dist/*'/*"}, {name: "gridsome", pages: "dist"},
+	{name: "ember-cli", pages: "dist", spa: true}, {name: "preact-cli", pages: "build", spa: true},
+	{name: "@rsbuild/core", pages: "dist", spa: true}, {name: "@slidev/cli", pages: "dist", spa: true},
+	{name: "@stencil/core", pages: "www", spa: true}, {name: "umi", pages: "dist", spa: true},
+	{name: "quasar", pages: "dist/spa", spa: true}, {name: "sirv-cli", pages: "public", spa: true},
 }
 
 // svelteKit builds a server with the adapter for Node, also if the app names one for another platform.
@@ -135,14 +159,19 @@ func (n *node) svelteKit(p packageJSON, config string) *framework {
 	return f
 }
 
-func astro(config string) *framework {
+// astro builds a server with the adapter for Node, if the app has one for another platform and pages that need it.
+func (n *node) astro(p packageJSON, config string) *framework {
 	f := &framework{name: "astro", dev: "astro dev --host 0.0.0.0 --port PORT", build: "astro build",
 		start: "src/pages/index.*"}
 	switch adapter := find(`["']@astrojs/(node|vercel|netlify|cloudflare|deno)\b`, config); {
 	case adapter == "node":
 		f.server = when(!strings.Contains(config, "middleware"), "node dist/server/entry.mjs")
-	case adapter != "" && matches(`output:\s*["'](?:server|hybrid)`, config):
-		f.refusal = "this app of Astro has the adapter for " + adapter + "; add the one for Node with: npx astro add node"
+	case adapter != "" && (matches(`output:\s*["'](?:server|hybrid)`, config) ||
+		n.mentions(`prerender\s*=\s*false|server:defer|astro:actions`, scriptEndings...)):
+		f.server, f.adapter, f.swapped = "node dist/server/entry.mjs", "@astrojs/node", "@astrojs/"+adapter
+		if older(p.version("astro"), "4") || n.mentions(`locals\.runtime|cloudflare:workers|\bDeno\.`, scriptEndings...) {
+			f.refusal = "this app of Astro has the adapter for " + adapter + "; add the one for Node with: npx astro add node"
+		}
 	case adapter == "vercel":
 		f.pages = ".vercel/output/static"
 	default:
@@ -187,6 +216,17 @@ func (f *framework) prepare(n *node) string {
 		when(older(n.app.version("@sveltejs/kit"), "3"), "5"), "latest")
 	add := n.installer.name + " add -D" + when(n.installer.name == "npm", " --legacy-peer-deps") +
 		when(n.installer.name == "pnpm" && n.app.dir == ".", " --ignore-workspace-root-check")
+	if f.name == "astro" {
+		config := path.Base(n.which(n.app.in("astro.config.*")))
+		version = cmp.Or(map[int]string{4: "8", 5: "9", 6: "10"}[number(n.app.version("astro"))], "latest")
+		return "RUN " + add + " " + f.adapter + "@" + version + " && mv " + config + " app." + config + `
+COPY <<"EOF" astro.config.mjs
+import node from "@astrojs/node";
+import app from "./app.` + config + `";
+export default { ...app, adapter: node({ mode: "standalone" }) };
+EOF
+`
+	}
 	return "RUN " + add + " " + f.adapter + "@" + version + " && \\\n    sed -i 's," + f.swapped + "," + f.adapter +
 		",' *.config.*\n"
 }

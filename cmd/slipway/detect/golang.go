@@ -57,6 +57,10 @@ func openGo(l *detector) (stack, error) {
 	if len(dirs) == 0 {
 		return nil, l.notKnown("this module of Go has no program (package main)")
 	}
+	listening := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return !g.listens(dir) })
+	if len(servers) == 0 && len(listening) == 1 {
+		servers = listening
+	}
 	if at := slices.IndexFunc(dirs, g.listens); at > 0 { // the first one is suggested
 		dirs = slices.Concat(dirs[at:at+1], dirs[:at], dirs[at+1:])
 	}

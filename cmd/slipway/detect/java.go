@@ -10,7 +10,7 @@ import (
 
 const javaPort = 8080
 
-// java is an app with Spring Boot.
+// java is an app with Spring Boot, or the build of another server.
 type java struct {
 	*detector
 
@@ -37,8 +37,8 @@ func openJava(l *detector) (stack, error) {
 		}
 	}
 	j.text = compiled(`(?s)<!--.*?-->`).ReplaceAllString(l.code(j.file, when(j.dir != ".", path.Join(j.dir, j.file))), "")
-	if !matches(`org\.springframework\.boot|spring\.boot`, j.text) {
-		return nil, l.notKnown("%s does not use Spring Boot, the only framework for Java that slipway init knows", j.file)
+	if !matches(`org\.springframework\.boot|spring\.boot`, j.text) || strings.Contains(j.text, "io.quarkus") {
+		return openJVM(j)
 	}
 	return j, nil
 }
@@ -62,7 +62,7 @@ func (j *java) settings(profile string) map[string]string {
 			flatten(j.loosely(file))
 			continue
 		}
-		for _, found := range compiled(`(?m)^[ \t]*([\w.-]+)[ \t]*[=:][ \t]*(.*)$`).FindAllStringSubmatch(j.code(file), -1) {
+		for _, found := range compiled(`(?m)^[ \t]*([%\w.-]+)[ \t]*[=:][ \t]*(.*)$`).FindAllStringSubmatch(j.code(file), -1) {
 			out[found[1]] = strings.TrimSpace(found[2])
 		}
 	}
@@ -73,6 +73,11 @@ func (j *java) settings(profile string) map[string]string {
 func (j *java) property(name string) string {
 	active := cmp.Or(j.profile, find(`^(?:\$\{\w+:)?([\w-]+)`, j.settings("")["spring.profiles.active"]))
 	return cmp.Or(j.settings(active)[name], j.settings("")[name])
+}
+
+// propertyVariable returns the variable that wins over a setting.
+func propertyVariable(name string) string {
+	return strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name))
 }
 
 const javaDrivers = `postgres org.postgresql
@@ -110,6 +115,9 @@ func (j *java) needs() {
 				return name == j.profile || matches(`^(?:dev|local|test|default|h2|hsql|mysql|maria|postgres)`, name)
 			})
 		j.set("SPRING_PROFILES_ACTIVE", strings.Join(append([]string{j.profile}, others...), ","), "application-"+j.profile)
+	}
+	if strings.Contains(j.text, "jhipster") && j.mentions(`base64-secret`, ".yml", ".java") {
+		j.generate("JHIPSTER_SECURITY_AUTHENTICATION_JWT_BASE64_SECRET", 128, "JHipster")
 	}
 	j.set("SERVER_FORWARD_HEADERS_STRATEGY", "native", "Spring Boot behind the routers")
 	j.web.Memory, j.web.Listens = 1024, true
@@ -165,7 +173,7 @@ func (j *java) keepUploads() {
 		if j.own == nil && matches(`(?i)(?:upload|storage)[\w.-]*(?:dir|directory|path|location|folder)$`, name) &&
 			!strings.HasPrefix(name, "spring.") && j.inSource(savesUploads) != "" {
 			j.keep("uploads", "/uploads", "uploads", name+" in the settings")
-			j.set(strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name)), "/uploads/", "the volume uploads")
+			j.set(propertyVariable(name), "/uploads/", "the volume uploads")
 			return
 		}
 	}
@@ -200,8 +208,10 @@ func (j *java) version() string {
 	from := j.file
 	if asked == 0 {
 		asked, from = 21, "no version in "+j.file
-		if j.isBefore3() {
+		if gradle := j.gradleVersion(); j.isBefore3() || older(gradle, "7.3") {
 			asked = 11
+		} else if older(gradle, "8.5") {
+			asked = 17
 		}
 	}
 	for _, release := range []int{8, 11, 17, 21, 25} {
@@ -214,11 +224,14 @@ func (j *java) version() string {
 	return fmt.Sprint(asked)
 }
 
-// image keeps the jar where the build puts it, because a Procfile has that path.
-func (j *java) image() error {
-	version := j.version()
-	image, command, out, cache := "maven:3-eclipse-temurin-"+version, "mvn --batch-mode package -DskipTests", "target",
-		".m2"
+// gradleVersion returns that of the app's wrapper; "" if it has none, or is built with Maven.
+func (j *java) gradleVersion() string {
+	return when(j.file != "pom.xml", find(`gradle-(\d+(?:\.\d+)?)`, j.read("gradle/wrapper/gradle-wrapper.properties")))
+}
+
+// buildStage returns the stage that runs a task of Maven or Gradle, without the end of its last line.
+func (j *java) buildStage(version, task string) string {
+	image, command, cache := "maven:3-eclipse-temurin-"+version, "mvn --batch-mode "+task+" -DskipTests", ".m2"
 	if profile := find(`<id>(prod|production)</id>`, j.text); profile != "" {
 		j.decide("the profile "+profile+" of Maven", j.file)
 		command += " -P" + profile
@@ -227,29 +240,35 @@ func (j *java) image() error {
 		command += " --also-make --projects " + commandLine([]string{j.dir})
 	}
 	if j.file != "pom.xml" {
-		task := " --no-daemon " + when(j.dir != ".", ":"+strings.ReplaceAll(j.dir, "/", ":")+":") + "bootJar" +
+		task = " --no-daemon " + when(j.dir != ".", ":"+strings.ReplaceAll(j.dir, "/", ":")+":") + task +
 			when(j.has("gradle/profile_prod.gradle"), " -Pprod")
-		gradle := cmp.Or(find(`gradle-(\d+(?:\.\d+)?)`, j.read("gradle/wrapper/gradle-wrapper.properties")), "8")
-		image, command, out, cache = "gradle:"+gradle+"-jdk"+version, "gradle"+task, "build/libs", ".gradle"
+		image, command, cache = "gradle:"+cmp.Or(j.gradleVersion(), "8")+"-jdk"+version, "gradle"+task, ".gradle"
 		if j.has("gradlew") && j.has("gradle/wrapper/gradle-wrapper.jar") {
 			image, command = "eclipse-temurin:"+version+"-jdk", `sed -i 's/\r$//' gradlew && sh gradlew`+task
 		}
 	}
-	j.ignore = append(j.ignore, "target", "build", ".gradle", path.Join(j.dir, out))
-	j.Dockerfile = fmt.Sprintf(`FROM %s AS build
-WORKDIR /src
-COPY . .
-RUN --mount=type=cache,target=/root/%s %s && \
+	j.ignore = append(j.ignore, "target", "build", ".gradle")
+	return "FROM " + image + " AS build\nWORKDIR /src\nCOPY . .\nRUN --mount=type=cache,target=/root/" + cache + " " + command
+}
+
+const javaUser = "ENV JAVA_TOOL_OPTIONS=-XX:MaxRAMPercentage=75\nUSER 1000\n"
+
+// image keeps the jar where the build puts it, because a Procfile has that path.
+func (j *java) image() error {
+	version, task, out := j.version(), "package", path.Join(j.dir, "target")
+	if j.file != "pom.xml" {
+		task, out = "bootJar", path.Join(j.dir, "build/libs")
+	}
+	j.Dockerfile = fmt.Sprintf(`%s && \
     mkdir /out && cp "$(ls -S %s/*.[jw]ar | head -n 1)" /out
 
 FROM eclipse-temurin:%s-jre
 WORKDIR /app
-COPY --from=build /out %[4]s
-RUN ln -s %[4]s/* app.jar && chown 1000 .
-%[6]sENV JAVA_TOOL_OPTIONS=-XX:MaxRAMPercentage=75
-USER 1000
-CMD ["java", "-jar", "app.jar"]
-`, image, cache, command, path.Join(j.dir, out), version, j.ownVolumes("1000"))
+COPY --from=build /out %[2]s
+RUN ln -s %[2]s/* app.jar && chown 1000 .
+%[4]sCMD ["java", "-jar", "app.jar"]
+`, j.buildStage(version, task), out, version, j.ownVolumes("1000")+javaUser)
+	j.ignore = append(j.ignore, out)
 	j.serve(j, javaPort)
 	return nil
 }

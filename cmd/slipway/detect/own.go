@@ -101,56 +101,6 @@ func (l *detector) dockerfileBelow(b Build) string {
 // Beside is the name of our Dockerfile, if the app has one that is not for production.
 const Beside = "slipway.Dockerfile"
 
-// forDevelopment matches commands that start a server for developers.
-const forDevelopment = `\b(runserver(?:_plus)?|(?:run|yarn|pnpm|bun) dev|start:dev|ng serve|react-scripts start|` +
-	`(?:next|nuxt|nuxi|astro|fastapi) dev|vue-cli-service serve|webpack-dev-server|nodemon|ts-node-dev|air|` +
-	`CompileDaemon|cargo watch|dotnet watch|artisan serve|(?:hugo|jekyll) serve|spring-boot:run|bootRun)\b|\s(--reload)\b`
-
-// unfit returns why the app's own Dockerfile does not give an image for production, or "".
-func (l *detector) unfit() string {
-	d := l.own
-	for _, name := range d.copies {
-		if l.which(name) == "" && !strings.HasSuffix(name, "*") &&
-			(!strings.Contains(name, "*") || strings.Contains(name, "/")) {
-			return "copies " + name + ", which is not in the source"
-		}
-	}
-	if slices.ContainsFunc(l.platforms, func(e *elsewhere) bool { return e.docker && e.command("web") != "" }) {
-		return ""
-	}
-	start := cmp.Or(d.start, when(!l.compose.mounts, l.compose.command))
-	source := slices.ContainsFunc(d.copies, func(name string) bool {
-		return !matches(`package|lock|requirements|Gemfile|Pipfile|pyproject|composer|go\.(?:mod|sum)|\.(?:sh|ini|conf)$`, name)
-	})
-	switch {
-	case !source && l.compose.mounts:
-		return "does not copy the source"
-	case start == "" && matches(`(?:^|/)(?:node|python|ruby|golang|alpine|debian|ubuntu|openjdk|rust|elixir|bun)\b`, d.base):
-		return "has no CMD"
-	case matches(`php\S*fpm`, d.base) && !matches(`nginx|caddy|supervisor|serve`, start+d.base):
-		return "runs php-fpm, which does not speak HTTP"
-	case strings.Contains(start, "litefs"):
-		return "runs LiteFS, which needs Fly.io"
-	case matches(forDevelopment, start) && !matches(`gunicorn|uwsgi|daphne|prod`, start):
-		return "starts a server for development (" + find(forDevelopment, start) + ")"
-	}
-	return ""
-}
-
-// isPlain reports whether the app's own Dockerfile does nothing that ours would not: it has no script of its own, and
-// installs only compilers and drivers.
-func (l *detector) isPlain() bool {
-	const usual = `^(?:-.*|build-(?:essential|base)|g?cc|g\+\+|make|git|curl|bash|tzdata|ca-certificates|openssl|libssl.*|` +
-		`pkg-?config|musl-dev|libc6?-.*|libffi-dev|python.*|node-gyp|libpq.*|postgresql.*|.*mysql.*|.*mariadb.*|netcat.*)$`
-	text := strings.ReplaceAll(l.code(l.own.file), "\\\n", " ")
-	for _, names := range findAll(`(?:apt(?:-get)?|apk)(?: -\S+)* (?:install|add) ([^&;\n]*)`, text) {
-		if slices.ContainsFunc(strings.Fields(names), func(name string) bool { return !matches(usual, name) }) {
-			return false
-		}
-	}
-	return len(l.own.volumes) == 0 && !matches(`\.sh\b|entrypoint|supervisor`, l.own.start)
-}
-
 // readDockerfile reads the stage for production.
 func (l *detector) readDockerfile(file string, b Build) {
 	d := declaredBy(l.read(file), b.Target)

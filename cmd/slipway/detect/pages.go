@@ -64,7 +64,7 @@ func openPages(l *detector) (stack, error) {
 // pagesImage writes the image of pages that a framework builds.
 func (n *node) pagesImage(base string) {
 	f := n.framework
-	n.decide("pages that "+f.name+" builds, served by nginx", f.name+" in package.json")
+	n.decide("pages that "+f.name+" builds, served by nginx", cmp.Or(f.from, f.name+" in package.json"))
 	take, build := path.Join("/app", n.app.in(f.pages)), n.build()
 	if dirs, ok := strings.CutSuffix(f.pages, "/*"); ok {
 		take = "/pages"

@@ -64,6 +64,8 @@ func (p *php) needs() {
 		p.laravel(found)
 	case p.has("symfony.lock") || p.requires("symfony/framework-bundle"):
 		p.symfony(found)
+	case p.requires("cakephp/cakephp"):
+		p.cake()
 	default:
 		p.readUses(".php")
 		p.databases(append(found, p.connects()...))
@@ -105,6 +107,26 @@ func (p *php) connects() []driver {
 	return nil
 }
 
+// cake decides what an app with CakePHP needs. Its installer makes the local settings, which read variables.
+func (p *php) cake() {
+	const from = "CakePHP"
+	p.decide(from, "composer.json")
+	clear(p.uses) // the examples of every new app
+	kind := strings.ToLower(find(`'driver' => \W*(?:[\w\\]+\\)?(Postgres|Mysql)`, p.code("config/app.php")))
+	p.databases([]driver{{cmp.Or(kind, "mysql"), "config/app.php"}})
+	p.wired = matches(`env\('DATABASE_URL'`, p.code(p.glob("config/app*.php")...))
+	p.set("DEBUG", "false", from)
+	p.set("APP_FULL_BASE_URL", ownURL, from)
+	p.generate("SECURITY_SALT", 64, from)
+	p.web.Listens, p.ownTables = true, p.which("src/Model/Table/*.php") == "" // then it needs none
+	if p.which("config/Migrations/*.php") != "" {
+		p.migrate("php bin/cake.php migrations migrate --no-lock", "config/Migrations")
+	}
+	if strings.Contains(p.code("templates/Pages/home.php"), "NotFoundException") {
+		p.check("CakePHP shows templates/Pages/home.php only to developers: write a start page, or set DEBUG to true")
+	}
+}
+
 func (p *php) symfony(found []driver) {
 	p.decide("Symfony", "composer.json")
 	p.databases(found)
@@ -128,87 +150,6 @@ func (p *php) symfony(found []driver) {
 // symfonySQLite returns the file of the database that .env names, or "".
 func (p *php) symfonySQLite() string {
 	return find(`^sqlite:///%kernel\.project_dir%/([\w./%-]+)$`, assignments(p.read(".env"))["DATABASE_URL"])
-}
-
-// laravel decides what an app with Laravel needs. Its settings read a hundred variables, each with a default.
-func (p *php) laravel(found []driver) {
-	p.decide("Laravel", "artisan")
-	example := assignments(p.read(".env.example"))
-	if found == nil {
-		kind := find(`env\('DB_CONNECTION',\s*'(\w+)'`, p.read("config/database.php"))
-		found = []driver{{family(cmp.Or(kind, "sqlite")), "config/database.php"}}
-	}
-	if slices.Contains([]string{example["QUEUE_CONNECTION"], example["CACHE_STORE"], example["CACHE_DRIVER"],
-		example["SESSION_DRIVER"]}, "redis") {
-		found = append(found, driver{"redis", ".env.example"})
-	}
-	p.compose.resources = slices.DeleteFunc(p.compose.resources, func(r Resource) bool { return !isSQL(r.Type) })
-	p.databases(found)
-	p.laravelVariables(example)
-	if path := find(`health: '(/[\w/]+)'`, p.code("bootstrap/app.php")); path != "" &&
-		!matches(`(?s)withRouting\(.*\busing:`, p.code("bootstrap/app.php")) { // with that, Laravel adds no routes
-		p.healthAt(path, "bootstrap/app.php")
-	}
-	p.web.Listens = !matches(`Route::(?:get|view|inertia)\(\s*["']/["']`, p.code("routes/web.php"))
-	if p.own == nil {
-		p.keep("storage", "/var/www/html/storage/app", "SQLite and uploads", "Laravel")
-	}
-	if p.has("database/migrations") && (p.database() != nil || p.own == nil) {
-		p.migrate("php artisan migrate --force", "database/migrations")
-	}
-	if p.requires("laravel/horizon") {
-		p.work("worker", "php artisan horizon", "laravel/horizon in composer.json")
-	} else if name, _ := p.search(`implements [\w, ]*ShouldQueue`, ".php"); name != "" &&
-		p.env["QUEUE_CONNECTION"].value != "sync" {
-		p.work("worker", "php artisan queue:work", name)
-	}
-	if name, _ := p.search(`Schedule::|\$schedule->`, ".php"); matches(`migrate:(?:fresh|refresh|reset)|db:wipe`,
-		p.code(name)) {
-		p.check("the schedule in %s empties the database, so no timer runs it", name)
-	} else if name != "" {
-		p.Timers = append(p.Timers, Timer{"schedule", "* * * * *", "php artisan schedule:run"})
-		p.decide("timer schedule", name)
-	}
-}
-
-func (p *php) laravelVariables(example map[string]string) {
-	const from = "Laravel"
-	for name := range p.uses { // the examples of every new app
-		if matches(`^(?:APP|LOG|DB|BCRYPT|SESSION|BROADCAST|FILESYSTEM|QUEUE|CACHE|MEMCACHED|REDIS|MAIL|AWS|PUSHER|MIX|VITE_APP|VITE_PUSHER|`+
-			`PHP_|SAIL|WWW|LARAVEL|XDEBUG|IGNITION)`, name) {
-			delete(p.uses, name)
-		}
-	}
-	p.generate("APP_KEY", 0, from)
-	if p.requires("tymon/jwt-auth") || p.requires("php-open-source-saver/jwt-auth") {
-		p.generate("JWT_SECRET", 64, "jwt-auth in composer.json")
-	}
-	if p.requires("laravel/passport") {
-		p.check("Passport needs keys: make them with php artisan passport:keys, and set PASSPORT_PRIVATE_KEY and " +
-			"PASSPORT_PUBLIC_KEY with slipway env set")
-	}
-	p.set("APP_URL", ownURL, from)
-	p.set("LOG_CHANNEL", "stderr", from)
-	for _, name := range []string{"APP_NAME", "APP_LOCALE", "SESSION_DRIVER", "CACHE_STORE", "CACHE_DRIVER",
-		"QUEUE_CONNECTION"} {
-		if matches(`^[\w -]+$`, example[name]) {
-			p.set(name, example[name], ".env.example")
-		}
-	}
-	if r := p.database(); r != nil {
-		p.wired = true
-		p.set("DB_CONNECTION", cmp.Or(when(p.databaseIs("postgres"), "pgsql"), "mysql"), from)
-		for _, part := range strings.Fields("HOST PORT DATABASE USERNAME PASSWORD") {
-			p.declare("DB_"+part, variable{value: resourcePart("DATABASE", part)})
-		}
-	} else if p.own == nil {
-		p.sqliteKept = true
-		p.set("DB_CONNECTION", "sqlite", from)
-		p.set("DB_DATABASE", "/var/www/html/storage/app/database.sqlite", from)
-	}
-	if p.mentions(`Mail::|->notify\(|MustVerifyEmail|Password::send`, ".php") {
-		p.check("the app sends mail: set MAIL_MAILER and the other variables of config/mail.php with slipway env set")
-	}
 }
 
 // phpExtensions are those that the image lacks, with the packages of Debian that they need.
@@ -323,7 +264,7 @@ func (p *php) build() string {
 		"RUN mkdir -p bootstrap/cache storage/app/public storage/logs storage/framework/cache "+
 			"storage/framework/sessions storage/framework/views\n") +
 		"RUN COMPOSER_ALLOW_SUPERUSER=1 composer install --no-interaction --optimize-autoloader" +
-		when(symfony, " --no-dev") + "\n" + pages
+		when(symfony, " --no-dev") + "\n" + p.afterInstall() + pages
 	switch {
 	case p.has("artisan"):
 		p.ignore = append(p.ignore, "bootstrap/cache/*.php", "storage/logs/*", "database/*.sqlite", "public/hot",
@@ -340,8 +281,20 @@ func (p *php) build() string {
 			cmp.Or(when(p.has(p.symfonySQLite()), "cp "+p.symfonySQLite()), "touch")+" "+dataDir+"/app.db\n") +
 			p.ownVolumes("www-data")
 	}
-	dirs := strings.Join(p.glob("var", "tmp", "logs", "cache", "storage", "runtime", "writable", "web/assets"), " ")
+	dirs := strings.Join(p.glob("var", "tmp", "temp", "log", "logs", "cache", "data/cache", "storage", "runtime",
+		"writable", "web/assets"), " ")
+	if p.requires("cakephp/cakephp") && !p.has("logs") { // its installer makes it
+		dirs += " logs"
+	}
 	return steps + when(dirs != "", "RUN chown -R www-data "+dirs+"\n") + p.ownVolumes("www-data")
+}
+
+// afterInstall returns the step that runs the app's script for an installation. Without a lock file, Composer runs only
+// the one for an update.
+func (p *php) afterInstall() string {
+	return when(p.lock == nil && p.composer.at("scripts", "post-install-cmd") != nil &&
+		p.composer.at("scripts", "post-update-cmd") == nil,
+		"RUN COMPOSER_ALLOW_SUPERUSER=1 composer run-script --no-interaction post-install-cmd\n")
 }
 
 // hasAssets reports whether an app with Laravel Mix needs no build: the source has its results, or no page loads them.

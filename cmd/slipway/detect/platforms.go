@@ -182,6 +182,9 @@ func (l *detector) takeNeeds() {
 				l.decide("volume "+v, e.file)
 			}
 		}
+		for _, v := range e.env {
+			l.sqliteKept = l.sqliteKept || l.keeps(find(`(?:^|:)/*(/[\w./-]+\.(?:db|sqlite3?))\b`, v.value))
+		}
 		if e.health != "" && e.health != "/" {
 			l.healthAt(e.health, e.file)
 		}
@@ -195,6 +198,8 @@ func (l *detector) takeProcesses() {
 		if e.release != "" && !l.closed {
 			l.Services[0].Release = e.release
 			l.decide(e.release+" before each deployment", e.file)
+		} else if e.release != "" && l.web.Release != "" && matches(migrations+`|efbundle`, e.release) {
+			l.decide("the migrations of the image, not "+e.release, e.file)
 		} else if e.release != "" {
 			l.check("the image cannot run this command of %s, so it is left out: %s", e.file, e.release)
 		}
@@ -279,4 +284,10 @@ func (l *detector) fitCommand(web *Service, command, from string) {
 		l.check("the command of web in %s listens on localhost, where no request arrives: add 0.0.0.0 to it in the "+
 			"Dockerfile", from)
 	}
+}
+
+// commandTools returns the step that installs programs which other platforms have, and their commands use.
+func (l *detector) commandTools() string {
+	command, _ := l.webCommand()
+	return apt(findAll(`(?:^|[&;|] *)(rsync|curl|wget|make|git|jq) `, command)...)
 }

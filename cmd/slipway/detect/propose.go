@@ -131,6 +131,8 @@ type detector struct {
 	sqliteKept    bool // that file is in a volume
 	// ownSettings says that ours win over what the settings of the app say about its database.
 	ownSettings bool
+	// ownTables says that its framework takes care of the tables.
+	ownTables bool
 	// restartWorkers says that workers read the source once, and do not notice a change.
 	restartWorkers bool
 	// patch has the steps that change addresses on localhost in the image's copy of the source.
@@ -193,6 +195,9 @@ func (l *detector) lookBelow() *Proposal {
 	dirs := slices.DeleteFunc(l.appsBelow(), func(dir string) bool {
 		return matches(aside+`|(?:^|/)(?:nginx|proxy|db|database|postgres|mysql)$`, dir)
 	})
+	if at := slices.IndexFunc(dirs, func(dir string) bool { return dir == "complete" || dir == "finish" }); at >= 0 {
+		dirs = dirs[at : at+1] // a guide has the app before and after its steps
+	}
 	var clients []string
 	if len(dirs) > 1 {
 		isClient := func(dir string) bool { return matches(`(?i)(?:client|front-?(?:end)?|\bui|mobile)$`, dir) }
@@ -217,7 +222,8 @@ func (l *detector) lookBelow() *Proposal {
 		return nil // the advice for the root names the directory
 	}
 	p.Dir = path.Join(dirs[0], p.Dir)
-	p.Decisions = slices.Insert(p.Decisions, 0, Decision{"the app in " + dirs[0], "no other directory has a server"})
+	p.Decisions = slices.Insert(p.Decisions, 0,
+		Decision{"the app in " + dirs[0], "no other directory has a finished server"})
 	for _, dir := range clients {
 		p.Checks = append(p.Checks, fmt.Sprintf("%s is an app of its own: run slipway init %[1]s, and give it the "+
 			"address of this one", dir))
@@ -276,6 +282,7 @@ func kinds() []kind {
 	return []kind{
 		{"hugo.* config.toml config.yaml config.yml config/_default", openHugo},
 		{"_config.yml", openJekyll},
+		{"config.toml zola.toml book.toml pelicanconf.py config.rb", openGenerator},
 		{"mix.exs", openElixir},
 		{"artisan symfony.lock", openPHP},
 		{"manage.py", openPython},
@@ -442,6 +449,9 @@ const migrations = `migrat|db:prepare|db upgrade|upgrade head|db push`
 func (l *detector) migrates() bool {
 	commands := l.ownStart()
 	for _, e := range l.platforms {
+		if l.closed {
+			break
+		}
 		if e.release != "" {
 			return true
 		}

@@ -259,10 +259,27 @@ func TestComposeIsForDevelopment(t *testing.T) {
 		`{web: {build: ., command: npm run dev}}`:                 true,
 		`{web: {build: {dockerfile: Dockerfile.dev}}}`:            true,
 		`{web: {image: node, volumes: ["./:/app"]}}`:              true,
+		`{web: {image: my-app}, db: {image: postgres}}`:           true,
 		`{a: {build: a}, b: {build: b}}`:                          false,
 	} {
 		dir := files("compose.yaml services: " + text + strings.ReplaceAll(source, `\n`, "\n"))
 		if got := ComposeIsForDevelopment(dir); got != want {
+			t.Errorf("%s: %v", text, got)
+		}
+	}
+}
+
+// TestComposeThatWouldLoseData: the source decides if the file has no volume for the database of the app.
+func TestComposeThatWouldLoseData(t *testing.T) {
+	const source = `
+		Dockerfile FROM node\nCOPY . .\nCMD node a.js
+		package.json {"scripts": {"start": "node a.js"}, "dependencies": {"sqlite3": "5"}}
+		a.js new Database("data/shop.db"); app.listen(3000)
+		compose.yaml services: `
+	for text, want := range map[string]bool{
+		`{web: {build: .}}`: true, `{web: {build: ., volumes: ["data:/data"]}}`: false,
+	} {
+		if got := ComposeIsForDevelopment(files(source + text)); got != want {
 			t.Errorf("%s: %v", text, got)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -107,109 +106,6 @@ func (p *python) needs() {
 	}
 }
 
-// alchemy gives SQLAlchemy an address that it understands, and runs the migrations of Alembic.
-func (p *python) alchemy() {
-	var from string
-	p.object, from = p.findObject()
-	if p.object != "" {
-		p.decide("the app "+p.object, from)
-	}
-	if !p.list.hasAny("sqlalchemy", "flask-sqlalchemy", "sqlmodel", "alembic") {
-		return
-	}
-	waits := p.mentions(`create_async_engine|ext\.asyncio`, ".py")
-	for _, c := range []struct{ name, scheme string }{
-		{when(waits, "asyncpg"), "postgresql+asyncpg"}, {when(waits, "aiomysql"), "mysql+aiomysql"},
-		{"psycopg2", "postgresql"}, {"psycopg2-binary", "postgresql"}, {"psycopg", "postgresql+psycopg"},
-		{"asyncpg", "postgresql"}, {"pymysql", "mysql+pymysql"}, {"mysql-connector-python", "mysql+mysqlconnector"},
-	} {
-		if p.scheme == "" && p.list.has(c.name) && p.databaseIs(family(c.scheme)) {
-			p.scheme = c.scheme
-		}
-	}
-	for _, name := range []string{"DATABASE_URL", "DATABASE_URI", "SQLALCHEMY_DATABASE_URI"} {
-		if u := p.uses[name]; u != nil && p.sqlite && p.database() == nil && u.example == "" {
-			u.example = cmp.Or(find(`^(sqlite.*\.\w+)$`, u.fallback), "sqlite:///app.db")
-		}
-	}
-	if name, _ := p.search(`["']sqlite:///(?:\w[\w.-]*|\{DB_NAME\})["']`, ".py"); name != "" &&
-		p.list.has("flask-sqlalchemy") &&
-		p.own == nil &&
-		p.database() == nil && !older(find(`==(.*)`, p.list.packages["flask-sqlalchemy"]), "3") && p.root(from) == "." {
-		p.sqliteKept = true
-		p.keep("instance", "/app/instance", "SQLite", name) // Flask-SQLAlchemy puts it there
-	}
-	switch {
-	case p.list.has("flask-migrate") && p.has("migrations/versions") && p.object != "":
-		p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), from)
-		p.migrate("flask db upgrade", "migrations")
-	case p.list.has("alembic") && p.has("alembic.ini"):
-		p.migrate("alembic upgrade head", "alembic.ini")
-	case p.list.has("flask-sqlalchemy") && p.object != "" && p.own == nil && (p.database() != nil || p.sqlite):
-		module, app, _ := strings.Cut(p.object, ":")
-		p.migrate(fmt.Sprintf(`python -c 'from %s import %s; a = %s; a.app_context().push(); `+
-			`db = a.extensions.get("sqlalchemy"); db and getattr(db, "db", db).create_all()'`, module,
-			strings.TrimSuffix(app, "()"), app),
-			"Flask-SQLAlchemy without migrations") // it only adds tables that are missing
-	}
-}
-
-// checkMain is for tables that an app makes only when it is started as a script, or by a command of its own. A function
-// that only adds missing tables runs before each deployment, and any other gets a check.
-func (p *python) checkMain() {
-	const (
-		below = `(?m)(?:^if __name__ ==|^@\S*command\b.*\n(?:@.*\n)*def ).*\n(?:[ \t].*\n|\n)*`
-		makes = `([\w.]*(?:create_all|init_db|create_tables?|create_db)\w*)\(`
-	)
-	command, _ := p.webCommand()
-	if p.own != nil || p.migrates() || strings.HasPrefix(command, "python") {
-		return
-	}
-	file, call := "", ""
-	for name, text := range p.sources(".py") {
-		if matches(`(?m)^[ \t]*`+makes, compiled(below).ReplaceAllString(text, "")) &&
-			!matches(`(?:^|/)(?:init|create|setup|seed)\w*\.py$`, name) &&
-			!matches(`def (?:init_db|create_tables?|create_db)`, text) {
-			return
-		}
-		if found := find(`(?m)^[ \t]*`+makes, text); found != "" && file == "" {
-			file, call = name, found
-		}
-	}
-	text := p.code(file)
-	if matches(`(?m)^def `+regexp.QuoteMeta(call)+`\(\)`, text) && matches(`(?i)create table if not|create_all`, text) &&
-		!matches(`(?i)\bdrop[ _]|insert into|\.add\(|current_app|@\S*command|\bg\.`, text) {
-		p.migrate(fmt.Sprintf("python -c 'from %s import %s; %[2]s()'", p.module(file), call), file)
-	} else if file != "" {
-		p.check("the database starts empty: %s calls %s only as a script or command, and not in a server; move the "+
-			"call, or add hooks: {before-promote: COMMAND} to web in slipway.yml", file, call)
-	}
-}
-
-// checkCommands names the commands of Flask that make the tables and do more, such as adding the first rows. It leaves
-// out those that always delete the tables.
-func (p *python) checkCommands() {
-	const (
-		command = `(?m)^([ \t]*)@(?:app\.cli|click)\.command\((?:(?:name=)?["']([\w-]+))?.*\n(?:[ \t]*@.*\n)*[ \t]*def (\w+).*\n`
-		usual   = `\b(?:click\.\w+|print|create_all|drop_all|app_context)\(.*`
-	)
-	if !p.list.hasAny("flask", "flask-sqlalchemy") || p.object == "" {
-		return
-	}
-	for name, text := range p.sources(".py") {
-		for _, at := range compiled(command).FindAllStringIndex(text, -1) {
-			found := compiled(command).FindStringSubmatch(text[at[0]:at[1]])
-			body := find(`^((?:`+found[1]+`[ \t].*\n|[ \t]*\n)*)`, text[at[1]:])
-			drops := matches(`(?m)^`+find(`(?m)^([ \t]+)\S`, body)+`[\w.]*drop_all\(`, body)
-			if strings.Contains(body, "create_all(") && !drops && matches(`\w\(`, compiled(usual).ReplaceAllString(body, "")) {
-				p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), name)
-				p.check("a command in %s makes the tables and does more; if the app needs that, run it after the first "+
-					"deployment: slipway run web flask %s", name, cmp.Or(found[2], strings.ReplaceAll(found[3], "_", "-")))
-			}
-		}
-	}
-}
-
 // main returns the file that starts an app, or "".
 func (p *python) main() string {
 	return p.which("main.py", "app.py", "server.py", "streamlit_app.py", "Home.py", "run.py", "bot.py")
@@ -241,8 +137,9 @@ func (p *python) module(file string) string {
 // the app, () follows. The app is seldom below other files that use it.
 func (p *python) findObject() (object, from string) {
 	const (
-		made    = `(?m)^(\w+)(?:\s*:\s*\w+)?\s*=\s*(?:\w+\.)?(?:FastAPI|Flask|Starlette|Quart|Litestar)\(`
-		called  = `(?m)^(app|application)(?:\s*:\s*\w+)?\s*=\s*(?:\w+\s*=\s*)?(?:create|make|get|build|init)_\w+\(|^(server) = app\.server`
+		made   = `(?m)^(\w+)(?:\s*:\s*\w+)?\s*=\s*(?:\w+\.)?(?:FastAPI|Flask|Starlette|Quart|Litestar|FastHTML|Bottle|falcon\.App)\(`
+		called = `(?m)^(app|application)(?:\s*:\s*\w+)?\s*=\s*(?:\w+\s*=\s*)?(?:create|make|get|build|init)_\w+\(|` +
+			`^(server) = app\.server|^(app), *rt\b.*= *fast_app\(`
 		factory = `(?m)^def (create_app|make_app)\((?:\)|\w+\s*(?::[^=)]+)?=|\*)`
 	)
 	for _, name := range p.glob("wsgi.py", "asgi.py", "main.py", "app.py", "server.py", "run.py") {
@@ -274,7 +171,7 @@ func (p *python) commands() {
 	switch {
 	case p.manage != "":
 		p.server, p.dev = p.djangoServer(), []string{"python", "manage.py", "runserver", at}
-	case p.object != "" && p.list.hasAny("fastapi", "starlette", "quart", "litestar"):
+	case p.object != "" && p.list.hasAny("fastapi", "starlette", "quart", "litestar", "python-fasthtml"):
 		p.server = strings.Fields("uvicorn " + name + " --host 0.0.0.0 --port " + port + when(factory, " --factory"))
 		p.dev = append(slices.Clone(p.server), "--reload")
 	case p.object != "":
@@ -283,6 +180,10 @@ func (p *python) commands() {
 		if older(find(`==(.*)`, p.list.packages["flask"]), "2.2.3") {
 			p.dev = append(slices.Clone(p.server), "--reload")
 		}
+	case p.list.hasAny("chainlit", "shiny") && p.main() != "":
+		p.server = strings.Fields(cmp.Or(when(p.list.has("shiny"), "shiny run "), "chainlit run --headless ") + p.main() +
+			" --host 0.0.0.0 --port " + port)
+		p.dev = p.server
 	case p.list.has("streamlit") && p.main() != "":
 		p.server = strings.Fields("streamlit run " + p.main() + " --server.port " + port + " --server.headless true")
 		p.dev, p.web.Listens = p.server, false
@@ -316,6 +217,8 @@ func (p *python) image() error {
 	env, build := "PYTHONUNBUFFERED=1 HOME=/tmp", ""
 	if _, file := p.findObject(); p.manage == "" && file != "" && p.root(file) != "." {
 		env += " PYTHONPATH=" + path.Join("/app", p.root(file))
+	} else if p.manage == "" && strings.HasPrefix(file, "src/") { // scripts expect its packages to be installed
+		env += " PYTHONPATH=/app:/app/src"
 	}
 	if strings.Contains(commandLine(p.server), "uvicorn") { // only the routers reach it
 		env += " FORWARDED_ALLOW_IPS=*"

@@ -17,6 +17,9 @@ func (r *ruby) rails() {
 	if matches(`config\.hosts\s*(?:=|<<)\s*\[?\s*["']`, production) {
 		r.check("config.hosts in config/environments/production.rb must have the domain of the app")
 	}
+	if r.resource("redis") == nil { // each new app has it in config/cable.yml, and cannot use it without the gem
+		delete(r.detector.uses, "REDIS_URL")
+	}
 	r.railsSecrets(production)
 	r.railsMail(production)
 	r.railsDatabase()

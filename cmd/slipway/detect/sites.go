@@ -28,11 +28,7 @@ func (l *detector) hugo(config string) string {
 	settings := l.code(append(l.glob("config/_default/*"), config)...)
 	out := path.Clean(cmp.Or(find(`(?mi)^publishDir\s*[=:]\s*["']?([\w/.-]+)`, settings), "public"))
 	l.ignore = append(l.ignore, out, "resources/_gen", "node_modules", ".hugo_build.lock")
-	for _, dir := range findAll(`path\s*=\s*(\S+)`, l.read(".gitmodules")) {
-		if l.which(dir+"/*") == "" {
-			l.check("%s is empty; fetch it before you deploy: git submodule update --init --recursive", dir)
-		}
-	}
+	l.checkSubmodules()
 	theme := find(`(?m)^theme\s*[=:]\s*\[?\s*["']?([\w-]+)["']?\]?\s*$`, settings)
 	if theme != "" && !l.has("themes/"+theme) && !l.has("go.mod") && !strings.Contains(l.read(".gitmodules"), theme) {
 		l.check("the theme %s is not in the directory themes: put it there before you deploy", theme)
@@ -61,9 +57,9 @@ RUN HUGO_ENABLEGITINFO=false hugo --minify --destination /pages
 // hugoVersion returns the tag of the image: that of the version with which other platforms build the site.
 func (l *detector) hugoVersion() string {
 	from, version := l.pinned("hugo|gohugo|hugo-extended", ".hugo-version", ".hvm")
-	for _, name := range l.glob("netlify.toml", "vercel.json", ".github/workflows/*.y*ml") {
+	for _, name := range l.glob("vercel.json", "package.json", ".github/workflows/*.y*ml") {
 		if version == "" {
-			from, version = name, find(`(?i)hugo[_-]version"?\s*[=:]\s*["']?v?(0\.\d+\.\d+)`, l.read(name))
+			from, version = name, find(`(?i)hugo[_-](?:version|extended)"?\s*[=:]\s*["']?[v^]?(0\.\d+\.\d+)`, l.read(name))
 		}
 	}
 	switch version = find(`(0\.\d+\.\d+)`, version); {

@@ -75,12 +75,35 @@ func (l *detector) linkSQLite(endings ...string) (steps string) {
 			files, l.sqliteKept = append(files, file), l.keepSQLite(name)
 		}
 	}
+	if len(files) == 0 && !slices.Contains(endings, ".py") && !slices.Contains(endings, ".js") {
+		files = l.sqliteTexts(endings)
+	}
 	for _, file := range files {
-		to := path.Join(dataDir, strings.ReplaceAll(file, "/", "-"))
+		to := path.Join(dataDir, strings.ReplaceAll(strings.TrimLeft(file, "./"), "/", "-"))
 		steps += "RUN mkdir -p " + dataDir + " " + path.Dir(file) + " && if [ -f " + file + " ]; then mv " + file + " " + to +
 			"; fi && ln -s " + to + " " + file + "\n"
 	}
 	return steps
+}
+
+// sqliteTexts returns the files of SQLite that a source or its settings name in a text of their own, and keeps them.
+// It is for languages whose programs take such a path from their working directory.
+func (l *detector) sqliteTexts(endings []string) (files []string) {
+	const file = `(?:["']|: +)(?:sqlite3?:(?://)?|file:|Data ?Source=|Filename=)?([\w.][\w./-]*\.(?:db|sqlite3?))(?:[?;"']|\s*$)`
+	names := l.settingsFiles()
+	for name := range l.sources(endings...) {
+		names = append(names, when(inProduction(name), name))
+	}
+	for _, name := range names {
+		for line := range strings.Lines(l.code(name)) {
+			found := path.Clean(find(file, line))
+			if found != "." && !matches(`(?i)test|join|combine|expand_path|format|printf|suffix|\+|: +\w+\.db\b`, line) &&
+				!slices.Contains(files, found) {
+				files, l.sqliteKept = append(files, found), l.keepSQLite(found+" in "+name)
+			}
+		}
+	}
+	return files
 }
 
 // sqliteHints returns the files of SQLite that the source has, or that .gitignore names with their directory.

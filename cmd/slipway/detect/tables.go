@@ -11,7 +11,7 @@ import (
 // checkTables says if nothing makes the tables of the database.
 func (l *detector) checkTables() {
 	named := slices.ContainsFunc(l.Checks, func(text string) bool { return strings.Contains(text, "starts empty") })
-	if named || l.migrates() || l.makesTables() {
+	if named || l.ownTables || l.migrates() || l.makesTables() {
 		return
 	}
 	if l.firstScript() {

@@ -15,6 +15,7 @@ const (
 		`\bfile\w*\.save\(|\.save\((?:os\.path|\w*path)|copyfileobj\(|SaveUploadedFile\(|\.SaveFile\(|` +
 		`(?s:FormFile\(.*os\.(?:Create|OpenFile|WriteFile)\()|move_uploaded_file\(|->move\(|->do_upload\(|` +
 		`(?s:MultipartFile.*(?:transferTo|Files\.(?:copy|write))\()|(?m:^\s*storage :file)|has_attached_file|` +
+		`(?s:(?i:multipart|busboy|upload).*createWriteStream\()|` +
 		`(?s:(?:IFormFile|WebRootPath).*(?:FileMode\.Create|File\.(?:Create|WriteAll)))|consume_uploaded_entries`
 	// writesFiles matches a source that writes any file, also by a database that lives in one.
 	writesFiles = `\bwriteFile(?:Sync)?\(|["'](?:lowdb|nedb|@seald-io/nedb|level|node-json-db)\b|\bopen\([^()]*, *["'][wa]b?\+?["']|` +

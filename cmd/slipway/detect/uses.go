@@ -60,7 +60,7 @@ func (l *detector) readUses(endings ...string) {
 		}
 		branch := false // the line is in a block of Python that only some settings reach
 		for line := range strings.Lines(text) {
-			if path.Ext(name) == ".py" && strings.TrimSpace(line[:1]) != "" {
+			if path.Ext(name) == ".py" && !strings.Contains(" \t\n)]", line[:1]) {
 				branch = matches(`^(?:if|elif|try)\b`, line) && !matches(`(?i)prod|not debug`, line)
 			}
 			if matches(`[A-Z][A-Z0-9_]`, line) {

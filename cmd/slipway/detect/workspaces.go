@@ -110,7 +110,8 @@ func (n *node) build() string {
 		}
 	}
 	script := ""
-	for _, name := range []string{"build", "heroku-postbuild", "build:prod", "build:production"} {
+	for _, name := range []string{"build", "heroku-postbuild", "build:prod", "build:production",
+		when(n.pages, "docs:build")} {
 		script = cmp.Or(script, when(n.app.script(name) != "", name))
 	}
 	if n.app.script(script) != "" {

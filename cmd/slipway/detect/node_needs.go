@@ -1,0 +1,205 @@
+package detect
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+)
+
+// nodeDrivers are the packages for each kind of database. The package mysql cannot log in to MySQL 8.
+const nodeDrivers = `postgres pg postgres pg-promise @prisma/adapter-pg slonik @mikro-orm/postgresql @payloadcms/db-postgres
+mysql mysql2 @mikro-orm/mysql
+mariadb mariadb mysql
+sqlite better-sqlite3 sqlite3 @libsql/client
+sqlserver mssql tedious
+mongodb mongoose mongodb @payloadcms/db-mongodb
+redis redis ioredis bull bullmq connect-redis`
+
+func (n *node) needs() {
+	n.workdir, n.origin = path.Join("/app", n.app.dir), n.app.dir
+	n.readUses(scriptEndings...)
+	if n.pages {
+		n.checkPages()
+		return
+	}
+	packages := append([]packageJSON{n.app}, n.parts...)
+	uses := func(name string) bool {
+		return slices.ContainsFunc(packages, func(p packageJSON) bool {
+			return p.peek("dependencies", name) != "" || n.framework != nil && p.uses(name)
+		})
+	}
+	found := drivers(nodeDrivers, "package.json", uses)
+	if schema, kind := n.search(`datasource \w+ \{[^}]*provider\s*=\s*"(\w+)"`, ".prisma"); schema != "" {
+		found = slices.DeleteFunc(found, func(d driver) bool { return isSQL(d.kind) })
+		found = append(found, driver{family(kind), schema})
+	} else if name, _ := n.search(`["'](?:bun|node):sqlite["']`, scriptEndings...); name != "" {
+		found = append(found, driver{"sqlite", name})
+	} else if name, _ := n.search(`drizzle-orm/bun-sql["']`, scriptEndings...); name != "" {
+		found = append(found, driver{"postgres", name})
+	}
+	if at := slices.IndexFunc(hostedDrivers, uses); at >= 0 &&
+		!slices.ContainsFunc(found, func(d driver) bool { return isSQL(d.kind) }) {
+		n.check("%s reaches only the databases of its maker: set the address of one, or use another driver",
+			hostedDrivers[at])
+		n.compose.resources = nil
+	}
+	n.databases(found)
+	n.variables()
+	n.packageVariables()
+	n.migrations(packages)
+	if n.framework == nil {
+		n.answers(scriptEndings...)
+		n.patch = n.leaveLoopback(`\.listen\([^()]*["'](localhost|127\.0\.0\.1)["']`, scriptEndings...)
+		if name, _ := n.search(`\.listen\(\s*\{\s*port[^{}h]*\}`, scriptEndings...); name != "" && n.app.uses("fastify") {
+			n.patch = n.listenEverywhere(name, ".listen({", `.listen({ host: "0.0.0.0",`) // its default is localhost
+		}
+	} else {
+		n.web.Listens = !n.framework.hasStart(n)
+	}
+}
+
+// hostedDrivers speak HTTP to a company's databases.
+var hostedDrivers = []string{"@neondatabase/serverless", "@vercel/postgres", "@planetscale/database"}
+
+// variables adds those that packages read.
+func (n *node) variables() {
+	const from = "package.json"
+	if name := "DATABASE_URL"; n.sqlite && n.database() == nil && n.reads(name) && n.uses[name].example == "" {
+		n.uses[name].example = when(n.app.uses("prisma", "@prisma/client", "@libsql/client"), "file:") + "app.db"
+	}
+	switch auth := n.app.version("next-auth"); {
+	case older(auth, "5"):
+		n.generate("NEXTAUTH_SECRET", 64, "next-auth in "+from)
+		n.set("NEXTAUTH_URL", ownURL, "next-auth in "+from)
+	case auth != "" || n.app.uses("@auth/sveltekit", "@auth/express"):
+		n.generate("AUTH_SECRET", 64, "Auth.js in "+from)
+		n.set("AUTH_TRUST_HOST", "true", "Auth.js in "+from)
+		n.set("AUTH_URL", ownURL, "Auth.js in "+from)
+	}
+	if n.app.uses("better-auth") {
+		n.generate("BETTER_AUTH_SECRET", 64, "better-auth in "+from)
+		n.set("BETTER_AUTH_URL", ownURL, "better-auth in "+from)
+	}
+	if n.app.uses("@nuxthub/core") && n.own == nil {
+		n.sqliteKept = true
+		n.keep("data", path.Join(n.workdir, ".data"), "SQLite and uploads", "@nuxthub/core in "+from)
+	}
+	if n.app.uses("@nuxt/content") && !n.app.uses("drizzle-orm", "@prisma/client") { // it has only pages there
+		n.sqliteKept = true
+	}
+	if n.app.uses("nuxt-auth-utils") {
+		n.generate("NUXT_SESSION_PASSWORD", 64, "nuxt-auth-utils in "+from)
+	}
+	if n.app.uses("@adonisjs/lucid") && n.sqlite && n.own == nil && n.mentions(`tmpPath\(`, ".ts") {
+		n.sqliteKept = true
+		n.keep("data", path.Join(n.workdir, "build/tmp"), "SQLite", "@adonisjs/lucid in "+from)
+	}
+	if n.app.uses("@adonisjs/core", "@strapi/strapi") {
+		n.generate(cmp.Or(when(n.reads("APP_KEYS"), "APP_KEYS"), "APP_KEY"), 0, from)
+	}
+}
+
+// selfReaders are packages that read variables which the source need not name. An app does not run without the required
+// ones. It may do without the others, or pass the value by hand.
+var selfReaders = []struct{ name, required, others string }{
+	{"@clerk/nextjs", "NEXT_PUBLIC_CLERK_PUBLISHABLE_KEY CLERK_SECRET_KEY", ""},
+	{"@clerk/astro", "PUBLIC_CLERK_PUBLISHABLE_KEY CLERK_SECRET_KEY", ""},
+	{"@clerk/react-router", "VITE_CLERK_PUBLISHABLE_KEY CLERK_SECRET_KEY", ""},
+	{"@clerk/nuxt", "NUXT_PUBLIC_CLERK_PUBLISHABLE_KEY NUXT_CLERK_SECRET_KEY", ""},
+	{"@clerk/remix", "CLERK_PUBLISHABLE_KEY CLERK_SECRET_KEY", ""},
+	{"@clerk/express", "CLERK_PUBLISHABLE_KEY CLERK_SECRET_KEY", ""},
+	{"@clerk/fastify", "CLERK_PUBLISHABLE_KEY CLERK_SECRET_KEY", ""},
+	{"@kinde-oss/kinde-auth-nextjs", "KINDE_CLIENT_ID KINDE_CLIENT_SECRET KINDE_ISSUER_URL KINDE_SITE_URL", ""},
+	{"@workos-inc/authkit-nextjs", "WORKOS_API_KEY WORKOS_CLIENT_ID WORKOS_COOKIE_PASSWORD", "NEXT_PUBLIC_WORKOS_REDIRECT_URI"},
+	{"@auth0/nextjs-auth0", "", "AUTH0_CLIENT_ID AUTH0_CLIENT_SECRET AUTH0_SECRET"},
+	{"uploadthing", "", "UPLOADTHING_TOKEN UPLOADTHING_SECRET UPLOADTHING_APP_ID"},
+	{"@aws-sdk/client-s3", "", "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY"},
+	{"@vercel/blob", "", "BLOB_READ_WRITE_TOKEN"},
+	{"@vercel/edge-config", "", "EDGE_CONFIG"},
+	{"@vercel/kv", "", "KV_REST_API_URL KV_REST_API_TOKEN"},
+	{"@upstash/redis", "", "UPSTASH_REDIS_REST_URL UPSTASH_REDIS_REST_TOKEN"},
+	{"@edgestore/server", "", "EDGE_STORE_ACCESS_KEY EDGE_STORE_SECRET_KEY"},
+	{"next-cloudinary", "", "NEXT_PUBLIC_CLOUDINARY_CLOUD_NAME"},
+	{"openai", "", "OPENAI_API_KEY"},
+	{"@ai-sdk/openai", "", "OPENAI_API_KEY"},
+	{"@anthropic-ai/sdk", "", "ANTHROPIC_API_KEY"},
+	{"@ai-sdk/anthropic", "", "ANTHROPIC_API_KEY"},
+}
+
+// packageVariables notes the variables of selfReaders, as if the source read them.
+func (n *node) packageVariables() {
+	for _, p := range selfReaders {
+		if !n.app.uses(p.name) {
+			continue
+		}
+		required := strings.Fields(p.required)
+		for _, name := range slices.Concat(required, strings.Fields(p.others)) {
+			u := n.about(name, p.name+" in package.json")
+			if strict := slices.Contains(required, name); strict || !u.read {
+				u.read, u.bare, u.strict = true, true, strict
+			}
+		}
+	}
+}
+
+// migrations finds the command that makes the tables.
+func (n *node) migrations(packages []packageJSON) {
+	if n.database() == nil && !n.sqlite || !n.hasTools() || matches(`migrat|db[ :]push`, n.server) {
+		return
+	}
+	for _, p := range packages {
+		command, from := n.migration(p)
+		if command == "" {
+			continue
+		}
+		if n.own != nil && !matches(`^(?:npm|yarn|pnpm|bun|node) `, command) {
+			command = "npx " + command
+		}
+		if p.dir != n.app.dir {
+			command = "cd " + commandLine([]string{path.Join("/app", p.dir)}) + " && PATH=node_modules/.bin:$PATH " + command
+		}
+		n.migrate(command, from)
+	}
+	if _, moved := n.buildScript("build"); len(moved) > 0 && n.own == nil {
+		n.migrate(strings.Join(moved, " && "), "scripts.build in package.json")
+	}
+}
+
+func (n *node) migration(p packageJSON) (command, from string) {
+	has := func(patterns ...string) bool {
+		return slices.ContainsFunc(patterns, func(pattern string) bool { return n.which(p.in(pattern)) != "" })
+	}
+	switch {
+	case p.uses("prisma") && has("prisma/migrations", "*/prisma/migrations", "prisma/*/migrations"):
+		return "prisma migrate deploy", "the migrations of Prisma"
+	case p.uses("prisma") && n.mentions(`datasource`, ".prisma"): // it refuses a change that loses data
+		return "prisma db push" + when(older(p.version("prisma"), "7"), " --skip-generate"), "Prisma without migrations"
+	case p.uses("@prisma/client") && !p.uses("prisma") && len(n.parts) == 0 && !n.root.uses("prisma"):
+		n.check("the database starts empty, and the client of Prisma is not generated: add the package prisma, and run " +
+			"slipway init again")
+		return "", ""
+	case p.uses("drizzle-kit") && !older(p.version("drizzle-kit"), "0.21") && has("drizzle.config.*"):
+		if n.mentions(`"entries"`, ".json") {
+			return "drizzle-kit migrate", "the migrations of Drizzle"
+		}
+		return "drizzle-kit push", "Drizzle without migrations" // it does not lose data unasked
+	case p.uses("@nuxthub/core") && !older(p.version("@nuxthub/core"), "0.10") && has("server/db/migrations"):
+		return "nuxt db migrate", "@nuxthub/core in package.json"
+	case p.uses("@adonisjs/lucid"):
+		return "node build/ace" + when(!older(p.version("@adonisjs/core"), "6"), ".js") + " migration:run --force",
+			"@adonisjs/lucid in package.json"
+	}
+	for _, s := range p.all("scripts") {
+		if matches(`^(?:(?:db|typeorm|knex):)?(?:migrate(?::(?:up|latest|deploy|run))?|migrations?:(?:run|up))$`, s.key) {
+			return n.installer.run(s.key), "scripts." + s.key + " in package.json"
+		}
+	}
+	switch {
+	case p.uses("sequelize-cli") && has("migrations", "*/migrations", "*/*/migrations"):
+		return "sequelize db:migrate", "sequelize-cli in package.json"
+	case p.uses("knex") && has("knexfile.js"):
+		return "knex migrate:latest", "knexfile.js"
+	}
+	return "", ""
+}

@@ -1,0 +1,120 @@
+package detect
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// alchemy gives SQLAlchemy an address that it understands, and runs the migrations of Alembic.
+func (p *python) alchemy() {
+	var from string
+	p.object, from = p.findObject()
+	if p.object != "" {
+		p.decide("the app "+p.object, from)
+	}
+	if !p.list.hasAny("sqlalchemy", "flask-sqlalchemy", "sqlmodel", "alembic") {
+		return
+	}
+	waits := p.mentions(`create_async_engine|ext\.asyncio`, ".py")
+	for _, c := range []struct{ name, scheme string }{
+		{when(waits, "asyncpg"), "postgresql+asyncpg"}, {when(waits, "aiomysql"), "mysql+aiomysql"},
+		{"psycopg2", "postgresql"}, {"psycopg2-binary", "postgresql"}, {"psycopg", "postgresql+psycopg"},
+		{"asyncpg", "postgresql"}, {"pymysql", "mysql+pymysql"}, {"mysql-connector-python", "mysql+mysqlconnector"},
+	} {
+		if p.scheme == "" && p.list.has(c.name) && p.databaseIs(family(c.scheme)) {
+			p.scheme = c.scheme
+		}
+	}
+	for _, name := range []string{"DATABASE_URL", "DATABASE_URI", "SQLALCHEMY_DATABASE_URI"} {
+		if u := p.uses[name]; u != nil && p.sqlite && p.database() == nil && u.example == "" {
+			u.example = cmp.Or(find(`^(sqlite.*\.\w+)$`, u.fallback), "sqlite:///app.db")
+		}
+	}
+	if name, _ := p.search(`["']sqlite:///(?:\w[\w.-]*|\{DB_NAME\})["']`, ".py"); name != "" &&
+		p.list.has("flask-sqlalchemy") &&
+		p.own == nil &&
+		p.database() == nil && !older(find(`==(.*)`, p.list.packages["flask-sqlalchemy"]), "3") && p.root(from) == "." {
+		p.sqliteKept = true
+		p.keep("instance", "/app/instance", "SQLite", name) // Flask-SQLAlchemy puts it there
+	}
+	switch {
+	case p.list.has("flask-migrate") && p.has("migrations/versions") && p.object != "":
+		p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), from)
+		p.migrate("flask db upgrade", "migrations")
+	case p.list.has("alembic") && p.has("alembic.ini"):
+		p.migrate("alembic upgrade head", "alembic.ini")
+	case p.list.has("flask-sqlalchemy") && p.object != "" && p.own == nil && (p.database() != nil || p.sqlite):
+		module, app, _ := strings.Cut(p.object, ":")
+		p.migrate(fmt.Sprintf(`python -c 'from %s import %s; a = %s; a.app_context().push(); `+
+			`db = a.extensions.get("sqlalchemy"); db and getattr(db, "db", db).create_all()'`, module,
+			strings.TrimSuffix(app, "()"), app),
+			"Flask-SQLAlchemy without migrations") // it only adds tables that are missing
+	}
+}
+
+// checkMain is for tables that an app makes only when it is started as a script, or by a command of its own. A function
+// that only adds missing tables runs before each deployment, and any other gets a check.
+func (p *python) checkMain() {
+	const (
+		below = `(?m)(?:^if __name__ ==|^@\S*command\b.*\n(?:@.*\n)*def ).*\n(?:[ \t].*\n|\n)*`
+		makes = `([\w.]*(?:create_all|init_db|create_tables?|create_db)\w*)\(`
+	)
+	command, _ := p.webCommand()
+	if p.own != nil || p.migrates() || strings.HasPrefix(command, "python") {
+		return
+	}
+	file, call := "", ""
+	for name, text := range p.sources(".py") {
+		if matches(`(?m)^[ \t]*`+makes, compiled(below).ReplaceAllString(text, "")) &&
+			!matches(`(?:^|/)(?:init|create|setup|seed)\w*\.py$`, name) &&
+			!matches(`def (?:init_db|create_tables?|create_db)`, text) {
+			return
+		}
+		if found := find(`(?m)^[ \t]*`+makes, text); found != "" && file == "" {
+			file, call = name, found
+		}
+		if alone := find(`(?m)^if __name__ ==.*\n\s+(\w+)\(\)\s*\z`, text); alone != "" && p.onlyAddsTables(alone) {
+			p.migrate("python "+commandLine([]string{name}), name)
+			return
+		}
+	}
+	text := p.code(file)
+	if matches(`(?m)^def `+regexp.QuoteMeta(call)+`\(\)`, text) && matches(`(?i)create table if not|create_all`, text) &&
+		!matches(`(?i)\bdrop[ _]|insert into|\.add\(|current_app|@\S*command|\bg\.`, text) {
+		p.migrate(fmt.Sprintf("python -c 'from %s import %s; %[2]s()'", p.module(file), call), file)
+	} else if file != "" {
+		p.check("the database starts empty: %s calls %s only as a script or command, and not in a server; move the "+
+			"call, or add hooks: {before-promote: COMMAND} to web in slipway.yml", file, call)
+	}
+}
+
+// onlyAddsTables reports whether the source has a function of a name, whose one statement adds the missing tables.
+func (p *python) onlyAddsTables(function string) bool {
+	return p.mentions(`(?m)^def `+regexp.QuoteMeta(function)+`\(\).*\n\s+(?:return )?[\w.]+\.create_all\(.*\n+(?:\S|\z)`, ".py")
+}
+
+// checkCommands names the commands of Flask that make the tables and do more, such as adding the first rows. It leaves
+// out those that always delete the tables.
+func (p *python) checkCommands() {
+	const (
+		command = `(?m)^([ \t]*)@(?:app\.cli|click)\.command\((?:(?:name=)?["']([\w-]+))?.*\n(?:[ \t]*@.*\n)*[ \t]*def (\w+).*\n`
+		usual   = `\b(?:click\.\w+|print|create_all|drop_all|app_context)\(.*`
+	)
+	if !p.list.hasAny("flask", "flask-sqlalchemy") || p.object == "" {
+		return
+	}
+	for name, text := range p.sources(".py") {
+		for _, at := range compiled(command).FindAllStringIndex(text, -1) {
+			found := compiled(command).FindStringSubmatch(text[at[0]:at[1]])
+			body := find(`^((?:`+found[1]+`[ \t].*\n|[ \t]*\n)*)`, text[at[1]:])
+			drops := matches(`(?m)^`+find(`(?m)^([ \t]+)\S`, body)+`[\w.]*drop_all\(`, body)
+			if strings.Contains(body, "create_all(") && !drops && matches(`\w\(`, compiled(usual).ReplaceAllString(body, "")) {
+				p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), name)
+				p.check("a command in %s makes the tables and does more; if the app needs that, run it after the first "+
+					"deployment: slipway run web flask %s", name, cmp.Or(found[2], strings.ReplaceAll(found[3], "_", "-")))
+			}
+		}
+	}
+}
