@@ -49,7 +49,9 @@ func isSQL(kind string) bool {
 func (l *detector) databases(found []driver) {
 	var sql []driver
 	for _, d := range found {
-		if isSQL(d.kind) {
+		if isSQL(d.kind) && l.sqliteKept { // another platform has chosen that
+			sql = []driver{{"sqlite", d.from}}
+		} else if isSQL(d.kind) {
 			sql = append(sql, d)
 		} else {
 			l.need(d.kind, d.from)

@@ -130,7 +130,7 @@ func (p *python) djangoSecret() string {
 
 // djangoInOwnImage says what keeps the settings from working in the app's own image.
 func (p *python) djangoInOwnImage(text string) {
-	if p.database() != nil && path.Dir(p.manage) == "." {
+	if (p.database() != nil || p.sqliteKept) && path.Dir(p.manage) == "." {
 		p.migrate("python manage.py migrate --noinput", p.manage)
 	}
 	if hosts := find(`ALLOWED_HOSTS\s*(?::[^=]+)?=\s*(\[[^\]]*\]|.*)`, text); !matches(`\*|[eE]nv|config`, hosts) &&

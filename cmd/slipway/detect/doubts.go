@@ -57,7 +57,7 @@ func (l *detector) checkLocalhost() {
 		// harmless matches a line that only has a default, prints the address, or lets it in.
 		harmless = `(?i)env|\|\||\?\?|\s\?\s|^\s*[?:]|\bor\b|\$\{\w+:|default|fallback|dev|log|print|\bputs\b|info|debug|cors|` +
 			`origin|allow|swagger|example|placeholder|listen|running|@Value|new URL\(|includes|startsWith|==|` +
-			`^\s*["'][^"']*["'],?\s*$|"urls?":|UseUrls|\.Run\(|url:|help|usage|description`
+			`^\s*["'][^"']*["'],?\s*$|"urls?":|UseUrls|\.Run\(|url:|'url' =>|help|usage|description`
 	)
 	var found []string
 	look := func(name, text string) {

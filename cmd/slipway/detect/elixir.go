@@ -95,6 +95,9 @@ func (e *elixir) image() error {
 	}
 	if version = find(`^(1\.\d+)`, version); version == "" {
 		version, from = "1.18", "mix.exs"
+		if year := e.Left.Year(); !e.Left.IsZero() && year < 2025 { // its packages do not compile with newer ones
+			version, from = cmp.Or(when(year < 2023, "1.14"), "1.17"), fmt.Sprint("the last commit is of ", year)
+		}
 		if asked := find(`elixir:\s*"\D*(1\.\d+)`, e.mix); older(version, asked) ||
 			matches(`elixir:\s*"~> 1\.\d+\.\d`, e.mix) {
 			version = asked

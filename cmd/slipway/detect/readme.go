@@ -71,6 +71,9 @@ func (l *detector) checkSetup() {
 	for _, step := range findAll(setupSteps, text) {
 		step = compiled(`migrate\S* --seed|db:setup`).ReplaceAllString(step, "db:seed")
 		program, _, _ := strings.Cut(step, " ")
+		if script := find(`^node (\S+)`, step); script != "" && l.which(script, script+".js") == "" {
+			continue // it is a sentence
+		}
 		command := map[string]string{
 			"manage.py": "python ", "artisan": "php ", "console": "php bin/", "rails": "bundle exec ", "rake": "bundle exec ",
 			"prisma": "npx ", "sequelize": "npx ", "sequelize-cli": "npx ",

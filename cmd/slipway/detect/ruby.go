@@ -116,7 +116,8 @@ func (r *ruby) image() error {
 		when(older(r.locked("sqlite3"), "1.5"), "libsqlite3-dev"), when(r.uses("image_processing", "ruby-vips"), "libvips"),
 		when(r.uses("mini_magick", "paperclip"), "imagemagick"))
 	image := "ruby:" + version + "-slim"
-	if older(version, "3.1") { // Debian no longer has packages for it, but the full image has the tools
+	if older(version, "3.1") || matches(`^3\.(?:1\.[0-3]|2\.[01])$`, version) && !strings.Contains(tools, "vips") {
+		// Debian no longer has packages for it, but the full image has the tools
 		image, tools = "ruby:"+version, ""
 	}
 	if older(version, "2.5") {

@@ -102,13 +102,13 @@ func (r *rust) image() error {
 	if version == "" || older(version, "1.70") { // rustup fetches another
 		version, from = "1", "Cargo.toml"
 	}
+	tool, migrations := r.migrateWithTool(path.Join(r.dir, "Cargo.toml"))
 	name := r.binary()
 	r.decide("Rust "+version, from)
 	r.decide("the program "+name, path.Join(r.dir, "Cargo.toml"))
 	r.ignore = append(r.ignore, "target")
 	packages, checks := r.checkQueries()
 	diesel := r.uses("diesel")
-	tool, migrations := r.migrateWithTool(path.Join(r.dir, "Cargo.toml"))
 	r.Dockerfile = fmt.Sprintf(`FROM rust:%s-bookworm AS build
 WORKDIR /src
 %[9]sCOPY . .
@@ -121,7 +121,7 @@ COPY --from=build /out target/release
 %s%sENV PATH=/app/target/release:$PATH%s
 USER 1000
 CMD ["%[4]s"]
-`, version, checks, when(r.dir != ".", "--package "+r.crate.peek("package", "name")+" "), name,
+`, cmp.Or(when(tool != "", "1"), version), r.updateTime(version)+checks, when(r.dir != ".", "--package "+r.crate.peek("package", "name")+" "), name,
 		apt("ca-certificates libssl3", when(diesel && r.databaseIs("postgres"), "libpq5"),
 			when(diesel && r.databaseIs("mysql"), "libmariadb3"), when(r.sqlite, "libsqlite3-0")),
 		r.filesToRead(".rs")+migrations+when(r.uses("rocket") && r.has("templates"), "COPY templates templates\n")+
@@ -135,6 +135,17 @@ CMD ["%[4]s"]
 	}
 	r.serve(r, rustPort)
 	return nil
+}
+
+// updateTime returns the start of the command that builds, for a lock file from before Rust 1.80. Nearly all servers
+// have the crate time, and its versions of that age no longer compile.
+func (r *rust) updateTime(version string) string {
+	locked := find(`name = "time"\nversion = "(0\.3\.\d+)"`, r.read("Cargo.lock"))
+	if version != "1" || !older(locked, "0.3.35") || r.which("rust-toolchain*") != "" {
+		return ""
+	}
+	r.decide("a newer crate time", "Cargo.lock has "+locked)
+	return "cargo update --package time@" + locked + " && "
 }
 
 // checkQueries returns what sqlx needs to check its queries in the build: the answers in the source, or else a database

@@ -63,6 +63,11 @@ func (l *detector) hugoVersion() string {
 		}
 	}
 	switch version = find(`(0\.\d+\.\d+)`, version); {
+	case version == "" && !l.Left.IsZero(): // each year, Hugo removes what themes have used
+		from, version = "the last commit is of "+l.Left.Format("January 2006"), hugoFirst+".1"
+		for _, release := range [][2]string{{"2025-02", "0.145.0"}, {"2025-06", "0.147.9"}, {"2025-11", "0.152.2"}} {
+			version = cmp.Or(when(l.Left.Format("2006-01") >= release[0], release[1]), version)
+		}
 	case version == "":
 		l.decide("the newest Hugo", "no HUGO_VERSION in netlify.toml or a workflow")
 		return "latest"
