@@ -76,22 +76,17 @@ func TestBench(t *testing.T) {
 		nodes, count int
 		spread       bool
 		name         string
-		nomad        float64 // placements/s of its own benchmark on such a machine
 	}{
-		{1000, 300, false, "1k", 5785}, {5000, 300, false, "5k", 3519}, {10_000, 300, false, "10k", 5168},
-		{1000, 300, true, "1k_spread", 175}, {5000, 300, true, "5k_spread", 146}, {10_000, 300, true, "10k_spread", 134},
-		{1000, 1000, false, "1k_1000", 6603}, {5000, 1000, false, "5k_1000", 4481}, {10_000, 1000, false, "10k_1000", 3690},
-		{1000, 1000, true, "1k_spread_1000", 42}, {5000, 1000, true, "5k_spread_1000", 40}, {10_000, 1000, true, "10k_spread_1000", 34},
-		{1000, 1200, false, "1k_1200", 6603}, {5000, 1200, false, "5k_1200", 4481}, {10_000, 1200, false, "10k_1200", 3690},
-		{1000, 1200, true, "1k_spread_1200", 42}, {5000, 1200, true, "5k_spread_1200", 40}, {10_000, 1200, true, "10k_spread_1200", 34},
+		{1000, 300, false, "1k"}, {5000, 300, false, "5k"}, {10_000, 300, false, "10k"},
+		{1000, 300, true, "1k_spread"}, {5000, 300, true, "5k_spread"}, {10_000, 300, true, "10k_spread"},
+		{1000, 1000, false, "1k_1000"}, {5000, 1000, false, "5k_1000"}, {10_000, 1000, false, "10k_1000"},
+		{1000, 1000, true, "1k_spread_1000"}, {5000, 1000, true, "5k_spread_1000"}, {10_000, 1000, true, "10k_spread_1000"},
+		{1000, 1200, false, "1k_1200"}, {5000, 1200, false, "5k_1200"}, {10_000, 1200, false, "10k_1200"},
+		{1000, 1200, true, "1k_spread_1200"}, {5000, 1200, true, "5k_spread_1200"}, {10_000, 1200, true, "10k_spread_1200"},
 	} {
 		kept, fresh := rate(t, shape.nodes, shape.count, shape.spread)
-		peer := "Nomad, 300 copies, measured elsewhere"
-		if shape.count > 300 {
-			peer = "Nomad, 1,000 copies, 50 racks, elsewhere"
-		}
-		rows.Add("placements_per_s_"+shape.name, kept, "1/s", peer, shape.nomad,
-			fmt.Sprintf("cluster kept, the service and its ask new to it; %.0f/s with every node read anew; median of 9", fresh))
+		rows.Add("placements_per_s_"+shape.name, kept, "1/s", "the same with every node read anew", fresh,
+			"cluster kept, the service and its ask new to it; median of 9")
 	}
 	exponent, costs := growth(t)
 	rows.Add("placement_cost_exponent", exponent, "", "limit", 0.2, costs)
