@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -32,6 +33,7 @@ import (
 // agentFlags are the flags of an agent.
 type agentFlags struct {
 	containerd string
+	runtime    string
 	addr, host string
 	metrics    string
 	direct     string
@@ -57,6 +59,8 @@ func (f *agentFlags) check() error {
 
 func (f *agentFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.containerd, "containerd", daemon.ContainerdAuto, `"auto", "own", or the path of a socket`)
+	cmd.Flags().StringVar(&f.runtime, "runtime", "runc",
+		"what starts new containers: runc, crun, the path of a crun, or auto for crun where it is installed and works")
 	cmd.Flags().StringVar(&f.addr, "node-addr", "127.0.0.1", "address where other nodes reach this one")
 	cmd.Flags().StringVar(&f.host, "router-host", "127.0.0.1", "address that the router listens on")
 	cmd.Flags().StringVar(&f.metrics, "metrics-addr", "127.0.0.1:7423",
@@ -155,6 +159,11 @@ func runAgent(ctx context.Context, p paths, f agentFlags, j joinFlags, log *slog
 func runNode(
 	ctx context.Context, m *member, p paths, f agentFlags, j joinFlags, cloud *cloud, log *slog.Logger,
 ) error {
+	oci, err := containerd.ChooseRuntime(ctx, f.runtime)
+	if err != nil {
+		return err
+	}
+	log.Info("runtime chosen", "program", cmp.Or(oci, "runc"))
 	socket, own, err := ensureContainerd(ctx, p, f.containerd, log)
 	if err != nil {
 		return err
@@ -165,7 +174,7 @@ func runNode(
 	}
 	engine, err := containerd.New(ctx, containerd.Config{
 		Socket: socket, Namespace: p.namespace(), Dir: p.run("containers"), Sliplog: logger, Cgroup: p.namespace(),
-		Init: daemon.InitProgram(), Hosts: rackHosts(m.dir), Log: log,
+		Runtime: oci, Init: daemon.InitProgram(), Hosts: rackHosts(m.dir), Log: log,
 	})
 	if err != nil {
 		return err

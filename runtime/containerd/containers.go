@@ -36,10 +36,29 @@ const (
 )
 
 // Create creates a container with its task, ready to start.
-func (e *Engine) Create(ctx context.Context, s runtime.Spec) (err error) {
+func (e *Engine) Create(ctx context.Context, s runtime.Spec) error {
 	if err := runtime.CheckID(s.ID); err != nil {
 		return err
 	}
+	end, err := e.creating.take(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	err = e.create(ctx, s, e.cfg.Runtime)
+	if e.cfg.Runtime == "" || err == nil || !strings.Contains(err.Error(), "OCI runtime create failed") {
+		return err
+	}
+	// crun cannot do all that runc can, such as a mount on a link that leads nowhere. It may also have been removed.
+	if err := e.create(ctx, s, ""); err != nil {
+		return err
+	}
+	e.cfg.Log.Warn("runc has created what crun could not", "process", s.ID, "err", err)
+	return nil
+}
+
+// create is Create with an OCI runtime. containerd stores that with the container, which keeps it until its end.
+func (e *Engine) create(ctx context.Context, s runtime.Spec, program string) (err error) {
 	img, d, err := e.image(ctx, s.Image)
 	if err != nil {
 		return err
@@ -53,7 +72,7 @@ func (e *Engine) Create(ctx context.Context, s runtime.Spec) (err error) {
 		labels[k] = v
 	}
 	labels[labelImage], labels[labelLog] = s.Image, s.Log.Dir
-	ct, err := e.client.NewContainer(ctx, string(s.ID),
+	ct, err := e.client.NewContainer(ctx, string(s.ID), withRuntime(program),
 		client.WithImage(img), client.WithSnapshotter(snapshotter), withSnapshot(s.ID, d.layers),
 		client.WithContainerLabels(labels), client.WithNewSpec(opts...))
 	if errdefs.IsAlreadyExists(err) {

@@ -26,6 +26,8 @@ type Config struct {
 	Namespace string
 	// Dir holds the files that are mounted into containers and the pipes of attached ones.
 	Dir string
+	// Runtime is the path of the OCI runtime for new containers, from ChooseRuntime. "" means the runc of the daemon.
+	Runtime string
 	// Sliplog is the path of the log writer.
 	Sliplog string
 	// Init is the path of a static init program such as tini-static, for containers with Spec.Init. It is empty if the
@@ -52,6 +54,7 @@ type Engine struct {
 	removals  runtime.Singleflight[struct{}]
 	described sync.Map // digest.Digest → description, of existing images
 	filling   sync.Mutex
+	creating  turns
 
 	mu       sync.Mutex
 	attached map[api.ProcessID]*attachment
@@ -84,7 +87,7 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 		return nil, api.Errorf(api.CodeUnavailable, "reach containerd at %s: %w", cfg.Socket, err)
 	}
 	e := &Engine{cfg: cfg, client: c, attached: map[api.ProcessID]*attachment{}, ooms: map[api.ProcessID]bool{},
-		taskless: map[api.ProcessID]bool{}}
+		taskless: map[api.ProcessID]bool{}, creating: newTurns()}
 	if _, err := c.Version(ctx); err != nil {
 		c.Close()
 		return nil, api.Errorf(api.CodeUnavailable, "reach containerd at %s: %w", cfg.Socket, err)

@@ -156,7 +156,7 @@ func (m *machine) open(t *testing.T) *Engine {
 	t.Helper()
 	e, err := New(t.Context(), Config{
 		Socket: m.socket(), Namespace: m.cgroup, Dir: m.dir + "/engine", Sliplog: m.dir + "/sliplog", Init: "/usr/bin/tini-static",
-		CDI: []string{m.dir + "/cdi"}, Cgroup: m.cgroup, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		CDI: []string{m.dir + "/cdi"}, Cgroup: m.cgroup, Runtime: *withCrun, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Hosts: func(host string) ([]docker.RegistryHost, error) {
 			if host != registryHost {
 				return nil, api.Errorf(api.CodeDenied, "images do not come from %s", host)
@@ -395,7 +395,8 @@ func (m *machine) finish(t *testing.T) {
 		m.daemon.Process.Signal(syscall.SIGTERM)
 		m.daemon.Wait()
 	}
-	groups, _ := filepath.Glob("/sys/fs/cgroup/*/" + m.cgroup) // the pattern is well formed
+	os.RemoveAll("/run/containerd/runc/" + m.cgroup + "/.cache") // the seccomp filters that crun has compiled
+	groups, _ := filepath.Glob("/sys/fs/cgroup/*/" + m.cgroup)   // the pattern is well formed
 	for _, g := range append(groups, "/sys/fs/cgroup/"+m.cgroup, "/run/containerd/runc/"+m.cgroup) {
 		os.Remove(g) // goes only if no container is in it
 	}

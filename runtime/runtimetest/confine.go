@@ -76,7 +76,10 @@ func oomScore(l *testCase) {
 	}
 	s := l.sh("sleep 1000")
 	l.start(s)
-	if out, _, _ := l.exec(s.ID, runtime.ExecSpec{Args: []string{"/bin/sh", "-c", script}}); out != want {
+	// With crun, the engine sets it right after the start.
+	soon := fmt.Sprintf("for i in $(seq 300); do grep -qx %d /proc/$$/oom_score_adj && break; sleep 0.1; done; %s",
+		runtime.OOMScore, script)
+	if out, _, _ := l.exec(s.ID, runtime.ExecSpec{Args: []string{"/bin/sh", "-c", soon}}); out != want {
 		l.Errorf("exec: got %q, want %q", out, want)
 	}
 }

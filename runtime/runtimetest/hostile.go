@@ -72,7 +72,11 @@ func hostileLinks(l *testCase) {
 		{Name: "link", Link: canary}, {Name: "link/through", Text: "x"},
 	}})
 	s.Mounts = []runtime.Mount{{Target: "/data"}}
-	l.expectOutput("mounted through links", s, "127.0.0.11\n")
+	l.start(s)
+	l.waitForExit(s.ID)
+	if out, errs := l.readFinalLog(s); out != "127.0.0.11\n" { // errs has the refusal of crun, before runc took over
+		l.Errorf("mounted through links: got %q and %q", out, errs)
+	}
 	left, err := os.ReadDir(canary)
 	if err != nil || len(left) != 1 {
 		l.Errorf("the host's directory has %v, %v", left, err)

@@ -1,0 +1,96 @@
+package containerd
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"github.com/containerd/containerd/api/types/runc/options"
+	"github.com/containerd/containerd/v2/client"
+	"github.com/containerd/containerd/v2/defaults"
+
+	"slipway/api"
+	"slipway/runtime"
+)
+
+// ChooseRuntime returns Config.Runtime for a wish: "runc", "crun", the path of a crun, or "auto". That is crun if it is
+// installed and works on this machine, because it needs much less time for a start. Otherwise it is runc.
+func ChooseRuntime(ctx context.Context, wish string) (string, error) {
+	return chooseRuntime(ctx, wish, cgroupRoot)
+}
+
+func chooseRuntime(ctx context.Context, wish, cgroups string) (string, error) {
+	switch wish {
+	case "runc", "":
+		return "", nil
+	case "auto":
+		path, _ := findCrun(ctx, "crun", cgroups) // without it, runc
+		return path, nil
+	}
+	path, err := findCrun(ctx, wish, cgroups)
+	if err != nil {
+		return "", api.Errorf(api.CodeInvalid, "runtime %q: %w; choose auto, runc, or a crun from 1.8 on", wish, err)
+	}
+	return path, nil
+}
+
+// findCrun returns the absolute path of a crun, because containerd has its own PATH.
+func findCrun(ctx context.Context, name, cgroups string) (string, error) {
+	path, err := exec.LookPath(name)
+	if err != nil {
+		return "", err
+	}
+	out, err := exec.CommandContext(ctx, path, "--version").Output()
+	if err != nil {
+		return "", fmt.Errorf("ask for its version: %w", err)
+	}
+	var major, minor int
+	if _, err := fmt.Sscanf(string(out), "crun version %d.%d", &major, &minor); err != nil {
+		return "", fmt.Errorf("%s is not crun", path)
+	}
+	both, _ := os.ReadFile(filepath.Join(cgroups, "unified/cgroup.controllers")) // only in a hybrid layout
+	switch both = bytes.TrimSpace(both); {
+	case major < 1 || major == 1 && minor < 8:
+		return "", fmt.Errorf("version %d.%d is too old", major, minor)
+	case !bytes.Contains(out, []byte("+SECCOMP")): // it would ignore the profile
+		return "", fmt.Errorf("%s was built without seccomp", path)
+	case len(both) > 0:
+		return "", fmt.Errorf("crun refuses a machine with controllers in both cgroup v1 and v2 (%s)", both)
+	}
+	return filepath.Abs(path)
+}
+
+func withRuntime(program string) client.NewContainerOpts {
+	if program == "" {
+		return client.WithRuntime(defaults.DefaultRuntime, nil)
+	}
+	return client.WithRuntime(defaults.DefaultRuntime, &options.Options{BinaryName: program})
+}
+
+// scoreExec gives the processes of an exec the OOM score of the container. crun leaves them that of the shim, which
+// protects them: the kernel would kill the main process for their memory. Errors mean that a process has ended.
+func (g cgroup) scoreExec(leader int) {
+	want := []byte(fmt.Sprintln(runtime.OOMScore))
+	set := func(pid int) bool {
+		f, err := os.OpenFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), os.O_RDWR, 0)
+		if err != nil {
+			return false
+		}
+		defer f.Close()
+		now, _ := io.ReadAll(f)
+		if member, _ := g.holds(pid); !member || bytes.Equal(now, want) { // with the file open: the PID may be reused
+			return false
+		}
+		_, _ = f.Write(want)
+		return true
+	}
+	if set(leader) {
+		for _, r := range g.family(leader) {
+			set(r.pid)
+		}
+	}
+}

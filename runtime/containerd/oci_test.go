@@ -1,0 +1,116 @@
+package containerd
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"slipway/api"
+	"slipway/e2e/hosts"
+	"slipway/runtime"
+	"slipway/runtime/runtimetest"
+)
+
+var (
+	withCrun   = flag.String("crun", "", "the path of a crun that runs all containers of the tests")
+	crunOnHost = flag.String("host-crun", "", "the path of a crun for TestWithCrun; see make crun")
+	hostTests  = flag.String("host-run", "TestSuite|TestEachKeeps|TestLimitsReach|TestLastWords|TestNobodyStays",
+		"the tests that TestWithCrun runs")
+)
+
+// TestWithCrun runs tests with crun, on a host of e2e/hosts. That has no controllers in both versions of cgroups.
+func TestWithCrun(t *testing.T) {
+	if *crunOnHost == "" {
+		t.Skip("needs -host-crun; see make crun")
+	}
+	rig, err := hosts.New(hosts.Config{Dir: t.TempDir(), Names: []string{"crun"}, Bound: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rig.Close()
+	cmd := rig.Host(0).Command(t.Context(), os.Args[0], "-test.v", "-test.run", *hostTests, "-crun", *crunOnHost)
+	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
+	if err := cmd.Run(); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestEachKeepsItsRuntime: an agent with another choice can use and remove the containers of the one before. If crun
+// has gone, new containers get runc.
+func TestEachKeepsItsRuntime(t *testing.T) {
+	if *withCrun == "" {
+		t.Skip("needs -crun; see make crun")
+	}
+	m := newMachine(t)
+	ref := m.push(t, runtimetest.Image{})
+	if _, err := m.engine.Pull(t.Context(), ref, nil); err != nil {
+		t.Fatal(err)
+	}
+	for id, c := range map[api.ProcessID]struct{ first, next, state string }{
+		"prunc": {"", *withCrun, "state.json"}, "pcrun": {*withCrun, "", "status"},
+		"pgone": {m.dir + "/gone/crun", "", "state.json"},
+	} {
+		m.engine.cfg.Runtime = c.first
+		if err := m.engine.Create(t.Context(), runtime.Spec{ID: id, Image: ref, Command: []string{"sleep", "1000"}}); err != nil {
+			t.Fatal(err)
+		}
+		m.engine.cfg.Runtime = c.next
+		if _, err := m.engine.Start(t.Context(), id); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(filepath.Join("/run/containerd/runc", m.cgroup, string(id), c.state)); err != nil {
+			t.Errorf("%s has another runtime: %v", id, err)
+		}
+		code, err := m.engine.Exec(t.Context(), id, runtime.ExecSpec{Args: []string{"grep", "-q", "Seccomp:.2", "/proc/1/status"}})
+		if code != 0 || err != nil {
+			t.Errorf("look for seccomp in %s: %d, %v", id, code, err)
+		}
+		if err := m.engine.Remove(t.Context(), id); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestChooseRuntime(t *testing.T) {
+	const good = "crun version 1.8.1\n+SYSTEMD +CAP +SECCOMP +YAJL"
+	for name, c := range map[string]struct{ says, controllers, refusal string }{
+		"good":            {says: good},
+		"newer":           {says: "crun version 1.27\n+SECCOMP"},
+		"missing":         {refusal: "not found"},
+		"old":             {says: "crun version 0.17\n+SECCOMP", refusal: "0.17 is too old"},
+		"another program": {says: "runc version 1.1.5", refusal: "is not crun"},
+		"without seccomp": {says: "crun version 1.21\n+CAP", refusal: "without seccomp"},
+		"hybrid":          {says: good, controllers: "hugetlb", refusal: "both cgroup v1 and v2 (hugetlb)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			t.Setenv("PATH", dir)
+			want := filepath.Join(dir, "crun")
+			files := map[string]string{filepath.Join(dir, "unified/cgroup.controllers"): c.controllers + "\n"}
+			if c.says != "" {
+				files[want] = "#!/bin/sh\necho '" + c.says + "'\n"
+			}
+			for file, text := range files {
+				os.MkdirAll(filepath.Dir(file), 0o755)
+				if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if c.refusal != "" {
+				want = ""
+			}
+			if got, err := chooseRuntime(t.Context(), "auto", dir); got != want || err != nil {
+				t.Errorf("auto: %q, %v; want %q", got, err, want)
+			}
+			if got, err := chooseRuntime(t.Context(), "runc", dir); got != "" || err != nil {
+				t.Errorf("runc: %q, %v", got, err)
+			}
+			got, err := chooseRuntime(t.Context(), "crun", dir)
+			if got != want || want == "" && (api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), c.refusal)) {
+				t.Errorf("crun: %q, %v; want %q, %q", got, err, want, c.refusal)
+			}
+		})
+	}
+}
