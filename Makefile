@@ -39,7 +39,7 @@ cluster-down:
 
 ## clean: stop the rack and remove its data and the binaries
 clean: down
-	rm -rf $(DIR) bin bench.json .vm
+	rm -rf $(DIR) bin bench.json peers.json .vm
 
 ## build: the binaries, in bin/
 build:
@@ -276,7 +276,18 @@ teams: node
 .PHONY: nomad
 nomad: node bin/tools/nomad
 	scripts/docker.sh bin/tools/docker
-	$(GO) test -count=1 -timeout 30m -v ./e2e/peers -args -tools $(CURDIR)/bin/tools
+	$(GO) test -count=1 -timeout 30m -v -run TestSameAsOnNomad ./e2e/peers -args -tools $(CURDIR)/bin/tools
+
+## peers: Slipway beside Swarm and Nomad, and its router beside other proxies, in one run; also written to peers.json;
+##     with FLAGS='-containers 20 -tasks 50': at other sizes
+.PHONY: peers
+peers: node bin/tools/nomad bin/tools/crun proxies
+	scripts/docker.sh bin/tools/docker
+	@GO="$(GO)" scripts/peers.sh $(CURDIR)/peers.json -tools $(CURDIR)/bin/tools $(FLAGS)
+
+bin/tools/crun:
+	@command -v micromamba >/dev/null || { echo "install micromamba, or put crun at $@/bin/crun"; exit 1; }
+	micromamba create -q -y -p $(CURDIR)/$@ --override-channels -c conda-forge crun=1.27
 
 bin/tools/nomad:
 	@command -v micromamba >/dev/null || { echo "install micromamba, or put Nomad at $@/bin/nomad"; exit 1; }
@@ -322,6 +333,12 @@ engine: node
 	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && for program in containerd containerd-shim-runc-v2; do \
 		GOBIN="$$dir" $(GO) install -tags no_cri,no_btrfs,no_devmapper,no_zfs "github.com/containerd/containerd/v2/cmd/$$program@$(CONTAINERD)" || exit 1; \
 	done && PATH="$$dir:$$PATH" $(GO) test -count=1 -timeout 30m ./runtime/containerd
+
+## crun: what racks want of a container engine, tried with crun, from conda-forge; with CRUN=/usr/bin/crun: with that one
+.PHONY: crun
+CRUN = $(CURDIR)/bin/tools/crun/bin/crun
+crun: node bin/tools/crun
+	$(GO) test -count=1 -timeout 30m -run TestWithCrun ./runtime/containerd -args -host-crun '$(CRUN)'
 
 ## arm64: programs and containers for arm64, emulated; skipped where the kernel cannot
 arm64: node

@@ -2,20 +2,8 @@
 # bench.sh FILE: measures everything, each figure beside a peer or a floor; prints one table and
 # writes its rows to FILE as JSON. Run it on a machine that does nothing else.
 set -eu
-out=$1
-rows=$(mktemp -d)
-trap 'rm -rf "$rows"' EXIT
-go=${GO:-go}
-failed=
+. "$(dirname "$0")/rows.sh"
 
-part() { # NAME VARIABLE PACKAGE [TEST]
-	log=$rows/$1.log began=$(date +%s)
-	if ! env "$2=$rows/$1.json" "$go" test -count=1 -timeout 30m -run "^${4:-TestBench}\$" -v "$3" >"$log" 2>&1; then
-		cat "$log" >&2
-		failed="$failed $1"
-	fi
-	echo "$1: $(($(date +%s) - began)) s" >&2
-}
 part 1-rack SLIPWAY_BENCH ./e2e/rack
 part 1-data SLIPWAY_BENCH_DATA ./e2e/rack TestBenchData
 part 1-point SLIPWAY_BENCH_POINT ./e2e/rack TestBenchPoint
@@ -47,13 +35,4 @@ part 9-timers SLIPWAY_BENCH_TIMERS ./e2e/fleet TestBenchTimers
 part 9-jobs SLIPWAY_BENCH_JOBS ./e2e/fleet TestBenchJobs
 part 9-console SLIPWAY_BENCH_CONSOLE ./e2e/fleet TestBenchConsole
 
-jq -s add "$rows"/*.json >"$out"
-jq -r '["name","value","unit","against","value","ratio","note"],
-	(.[] | [.name, .value, .unit, .against, .against_value, .ratio, .note]) | @tsv' "$out" |
-	awk -F'\t' '
-		NR == 1 { printf "%-32s %14s %-8s %-36s %14s %9s  %s\n", $1, $2, $3, $4, $5, $6, $7; next }
-		{ printf "%-32s %14.3f %-8s %-36s %14.3f %9.2f  %s\n", $1, $2, $3, $4, $5, $6, $7 }'
-if [ -n "$failed" ]; then
-	echo "no rows of:$failed" >&2
-	exit 1
-fi
+table

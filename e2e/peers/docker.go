@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -26,7 +27,8 @@ func (m *Machine) StartDocker() *Docker {
 	m.t.Helper()
 	d := &Docker{m, "unix://" + m.Dir() + "/docker.sock"}
 	m.daemon("docker/usr/sbin/dockerd", "--config-file", m.write("docker.json", fmt.Sprintf(
-		`{"hosts": [%q], "data-root": %q, "deprecated-key-path": %q, "iptables": false, "ip-masq": false}`,
+		`{"hosts": [%q], "data-root": %q, "deprecated-key-path": %q, "iptables": false, "ip-masq": false,
+		"init-path": "/usr/bin/tini-static"}`,
 		d.socket, m.Dir()+"/docker", m.Dir()+"/docker.key")))
 	await.For(m.t, "an answer of dockerd", time.Minute, func() (string, bool) {
 		out, err := d.Run("version")
@@ -38,6 +40,23 @@ func (m *Machine) StartDocker() *Docker {
 // Run runs the CLI of Docker, and returns what it prints.
 func (d *Docker) Run(args ...string) (string, error) {
 	return d.run("docker/usr/bin/docker", append([]string{"--host", d.socket}, args...)...)
+}
+
+// Must is Run for a command that has to succeed. It trims the output.
+func (d *Docker) Must(args ...string) string {
+	d.t.Helper()
+	out, err := d.Run(args...)
+	if err != nil {
+		d.t.Fatalf("docker %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+	return strings.TrimSpace(out)
+}
+
+// Version returns the version of dockerd, without the suffix of the distribution.
+func (d *Docker) Version() string {
+	d.t.Helper()
+	version, _, _ := strings.Cut(d.Must("version", "--format", "{{.Server.Version}}"), "+")
+	return version
 }
 
 // Load gives Docker an image, through a file.
@@ -54,9 +73,7 @@ func (d *Docker) Load(tag string, image v1.Image) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	if out, err := d.Run("load", "--input", file); err != nil {
-		d.t.Fatalf("docker load: %v\n%s", err, out)
-	}
+	d.Must("load", "--input", file)
 }
 
 // withGzip returns an image in one layer that is compressed with gzip. Debian's Docker reads no zstd.

@@ -84,9 +84,10 @@ func onNomad(t *testing.T) (o outcome) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	docker := NewMachine(t, *tools).StartDocker()
+	machines := NewMachines(t, *tools, "server", "node")
+	docker := machines[1].StartDocker()
 	docker.Load("busybox:1", image)
-	n := docker.StartNomad()
+	n := machines[0].StartNomad(docker)
 	n.Must("job", "run", "-detach", "-var", "token="+token, jobFile(t, "web"))
 	n.Must("job", "run", "-detach", jobFile(t, "report"))
 	n.Must("job", "run", "-detach", jobFile(t, "nightly"))

@@ -1,5 +1,5 @@
-// Package peers runs other platforms for tests and benchmarks to compare with: Docker, and Nomad on it. They run on a
-// host of e2e/hosts, which has no route out, with directories of their own. `make nomad` installs them.
+// Package peers runs other platforms for tests and benchmarks to compare with: Docker, Swarm and Nomad. They run on
+// hosts of e2e/hosts, which have no route out, with directories of their own. `make peers` installs them.
 package peers
 
 import (
@@ -23,12 +23,18 @@ type Machine struct {
 // NewMachine starts a host. tools is the directory that has docker and nomad.
 func NewMachine(t testing.TB, tools string) *Machine {
 	t.Helper()
+	return NewMachines(t, tools, "peer")[0]
+}
+
+// NewMachines starts hosts that reach each other, one for each name.
+func NewMachines(t testing.TB, tools string, names ...string) (all []*Machine) {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "slwpeer") // short, because it has sockets
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	rig, err := hosts.New(hosts.Config{Dir: dir, Names: []string{"peer"}, Bound: true})
+	rig, err := hosts.New(hosts.Config{Dir: dir, Names: names, Bound: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,10 +43,13 @@ func NewMachine(t testing.TB, tools string) *Machine {
 			t.Error(err)
 		}
 	})
-	m := &Machine{Host: rig.Host(0), t: t, tools: tools}
 	path := []string{tools + "/docker/usr/sbin", tools + "/docker/usr/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
-	m.env = []string{"PATH=" + strings.Join(path, ":"), "HOME=" + m.Dir(), "CHECKPOINT_DISABLE=1"}
-	return m
+	for i := range names {
+		m := &Machine{Host: rig.Host(i), t: t, tools: tools}
+		m.env = []string{"PATH=" + strings.Join(path, ":"), "HOME=" + m.Dir(), "CHECKPOINT_DISABLE=1"}
+		all = append(all, m)
+	}
+	return all
 }
 
 // command returns a program of the tools, with nothing of the caller's environment.
