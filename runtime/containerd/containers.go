@@ -166,7 +166,7 @@ func (e *Engine) Start(ctx context.Context, id api.ProcessID) (int, error) {
 // neverRuns are parts of error messages of runc and crun about containers that can never run.
 var neverRuns = []string{
 	"executable file not found", "no such file or directory", "permission denied", "exec format error", "not a directory",
-	"is a directory", "file exists",
+	"is a directory", "file exists", "not a regular file",
 }
 
 // startError explains to a user why a process could not be started.

@@ -395,7 +395,10 @@ func (m *machine) finish(t *testing.T) {
 		m.daemon.Process.Signal(syscall.SIGTERM)
 		m.daemon.Wait()
 	}
-	os.RemoveAll("/run/containerd/runc/" + m.cgroup + "/.cache") // the seccomp filters that crun has compiled
+	kept, _ := filepath.Glob("/run/containerd/runc/" + m.cgroup + "/.*") // by crun, such as compiled seccomp filters
+	for _, dir := range kept {
+		os.RemoveAll(dir)
+	}
 	groups, _ := filepath.Glob("/sys/fs/cgroup/*/" + m.cgroup)   // the pattern is well formed
 	for _, g := range append(groups, "/sys/fs/cgroup/"+m.cgroup, "/run/containerd/runc/"+m.cgroup) {
 		os.Remove(g) // goes only if no container is in it

@@ -343,8 +343,9 @@ func unrunnable(l *testCase) {
 			if c := l.waitForExit(s.ID); err != nil || c.ExitCode == 0 || execErr != nil || code == 0 {
 				l.Errorf("run %s: %+v, %v; exec: code %d, %v", command, c, err, code, execErr)
 			}
-			if _, stderr := l.readFinalLog(s); !strings.Contains(stderr, "exec "+command) ||
-				!strings.Contains(b.String(), "exec "+command) {
+			why := map[string]string{"/garbage": "exec format error", "/no-interpreter": "no such file"}[command]
+			if _, stderr := l.readFinalLog(s); !strings.Contains(stderr, command) ||
+				!strings.Contains(strings.ToLower(stderr), why) || !strings.Contains(strings.ToLower(b.String()), why) {
 				l.Errorf("run %s says %q, exec %q", command, stderr, b.String())
 			}
 			continue
