@@ -66,7 +66,7 @@ func (r *trial) until(what string, pause time.Duration, holds func() bool) {
 	if end, ok := r.t.Deadline(); ok {
 		limit = min(limit, time.Until(end)-10*time.Second) // so that the machines are removed
 	}
-	for began := time.Now(); !holds(); time.Sleep(pause) {
+	for began := time.Now(); !holds(); time.Sleep(pause) { // polls
 		if time.Since(began) > limit {
 			r.t.Fatalf("no %s within %s", what, limit)
 		}

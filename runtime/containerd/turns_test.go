@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"slipway/e2e/virtual"
 )
 
 func TestTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		line := turns{taken: make(chan struct{}, 1), longest: time.Minute}
 		take := func(what string, wait time.Duration) func() {
 			began := time.Now()
