@@ -399,7 +399,7 @@ func (m *machine) finish(t *testing.T) {
 	for _, dir := range kept {
 		os.RemoveAll(dir)
 	}
-	groups, _ := filepath.Glob("/sys/fs/cgroup/*/" + m.cgroup)   // the pattern is well formed
+	groups, _ := filepath.Glob("/sys/fs/cgroup/*/" + m.cgroup) // the pattern is well formed
 	for _, g := range append(groups, "/sys/fs/cgroup/"+m.cgroup, "/run/containerd/runc/"+m.cgroup) {
 		os.Remove(g) // goes only if no container is in it
 	}
