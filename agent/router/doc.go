@@ -33,8 +33,10 @@
 //
 // # The path of a request
 //
-// net/http parses it (HTTP/1.1, HTTP/2 over TLS or with prior knowledge) and enforces the limits. When a client sends
-// more simple requests over the same HTTP/1.1 connection, package http1 does this in less time. serve.go answers the
+// A TLS handshake waits for its turn (sockets.Turns), so that a burst of new clients does not hold up the others.
+//
+// net/http parses a request (HTTP/1.1, HTTP/2 over TLS or with prior knowledge) and enforces the limits. When a client
+// sends more simple ones over the same HTTP/1.1 connection, package http1 does this in less time. serve.go answers the
 // challenges of CAs (package certificates), and finds the route of every other request (package routes). Package web
 // does what the service of the route asks for besides, such as checks of passwords and limits. forward_auth.go
 // lets another server decide about the request. forward.go chooses a target and decides about retries.

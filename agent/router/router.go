@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"slipway/agent/router/clients"
 	"slipway/agent/router/http1"
 	"slipway/agent/router/routes"
+	"slipway/agent/router/sockets"
 	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
 	"slipway/api"
@@ -48,6 +50,8 @@ type Router struct {
 	// drainWake wakes the drain loop. Its buffer of one makes sure that no wake-up is lost.
 	drainWake chan struct{}
 	clients   *clients.Set
+	// handshakes keeps many new TLS connections from holding up the requests of open ones.
+	handshakes *sockets.Turns
 	// persistent serves most requests of clients that send more than one.
 	persistent *http1.Server
 	// tunnels counts upgraded connections, which http.Server does not wait for.
@@ -115,7 +119,11 @@ func New(cfg Config) (*Router, error) {
 		return nil, fmt.Errorf("router: register metrics: %w", err)
 	}
 	r.install(r.load())
+	if r.handshakes, err = sockets.NewTurns(runtime.GOMAXPROCS(0)); err != nil {
+		return nil, fmt.Errorf("router: %w", err)
+	}
 	if err := r.listen(); err != nil {
+		r.handshakes.Close()
 		return nil, fmt.Errorf("router: %w", err)
 	}
 	r.httpsPort = r.publicPort()
@@ -153,6 +161,7 @@ func (r *Router) publicPort() int {
 func (r *Router) Run(ctx context.Context) error {
 	defer r.grpc.CloseIdleConnections()
 	defer r.verifiers.close()
+	defer r.handshakes.Close()
 	group, alive := errgroup.WithContext(ctx)
 	running, stop := context.WithCancel(alive)
 	defer stop()

@@ -14,6 +14,7 @@ func (r *Router) tlsConfig() *tls.Config {
 	r.certs.ShareSessions(all)
 	first := all.Clone()
 	first.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		r.handshakes.Wait() // the key exchange and the signature come next
 		host, _ := routes.NormalHost(hello.ServerName)
 		if answer := r.table.Load().Challenges.TLS(hello, host); answer != nil {
 			return answer, nil
