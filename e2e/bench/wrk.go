@@ -2,8 +2,11 @@ package bench
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
+	"testing"
 	"time"
 )
 
@@ -15,6 +18,30 @@ type Load struct {
 	// P99 is corrected by wrk: a slow response also counts for the requests that it has kept from being sent.
 	P99 time.Duration
 }
+
+// OpenFirst returns a script for wrk with which it only opens its connections in the first second.
+//
+// wrk has one thread, and OpenSSL 3.0 takes it milliseconds for each handshake. If a server answers all handshakes
+// quickly, wrk finishes them in a row, and reads no response meanwhile. It counts that time as latency.
+func OpenFirst(t testing.TB) (file string) {
+	t.Helper()
+	file = filepath.Join(t.TempDir(), "open-first.lua")
+	if err := os.WriteFile(file, []byte(openFirst), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+const openFirst = `local ffi = require("ffi")
+ffi.cdef("int clock_gettime(int, long *);")
+local clock, begin = ffi.new("long[2]"), nil
+local function now() -- ms, monotonic
+	ffi.C.clock_gettime(1, clock)
+	return tonumber(clock[0]) * 1000 + tonumber(clock[1]) / 1e6
+end
+function init() begin = now() + 1000 end
+function delay() return math.max(0, begin - now()) end
+`
 
 var (
 	wrkSummary = regexp.MustCompile(`(?s)\s99%\s+(\S+)\s+([1-9]\d*) requests in.*Requests/sec:\s+(\S+)`)

@@ -225,13 +225,19 @@ func (p *Proxy) start(command ...string) {
 	}
 }
 
-// Load sends requests with wrk over 64 new connections, for whole seconds. It also returns the proxy's CPU time.
+// Load sends requests with wrk over 64 connections, for whole seconds. With TLS, it opens them in a second before
+// that. It also returns the proxy's CPU time, which includes the handshakes.
 func (p *Proxy) Load(scheme string, seconds int) (bench.Load, time.Duration) {
 	s := p.site
 	s.t.Helper()
+	command := []string{s.tool("usr/bin/wrk"), "--threads", "1", "--connections", "64", "--latency", "--timeout", "10"}
+	opening := 0
+	if scheme == "https" {
+		command, opening = append(command, "--script", bench.OpenFirst(s.t)), 1
+	}
 	before := p.cpuTime(p.pid)
-	out, err := s.commandOn(loadCore, s.tool("usr/bin/wrk"), "--threads", "1", "--connections", "64", "--latency",
-		"--timeout", "10", "--duration", strconv.Itoa(seconds), p.url(scheme)).CombinedOutput()
+	out, err := s.commandOn(loadCore, append(command, "--duration", strconv.Itoa(opening+seconds), p.url(scheme))...).
+		CombinedOutput()
 	if err != nil {
 		s.t.Fatalf("wrk at %s: %v\n%s", p.Name, err, out)
 	}
@@ -239,6 +245,7 @@ func (p *Proxy) Load(scheme string, seconds int) (bench.Load, time.Duration) {
 	if err != nil {
 		s.t.Fatalf("%s: %v", p.Name, err)
 	}
+	load.Rate = float64(load.Requests) / (float64(load.Requests)/load.Rate - float64(opening))
 	return load, p.cpuTime(p.pid) - before
 }
 

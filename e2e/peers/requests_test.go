@@ -78,5 +78,5 @@ func (f *requestFigures) compare(rows *bench.Report, scheme string, peer *Proxy,
 		f.errors, f.requests, theirs.errors, theirs.requests))
 	add("cpu", "us/req", f.cpu, theirs.cpu, fmt.Sprintf("median of %d x %d s in turns, each proxy alone on a core",
 		*requestRounds, *requestSeconds))
-	add("p99", "ms", f.p99, theirs.p99, "wrk, 64 connections that it opens in the measured time, responses of 1 KB")
+	add("p99", "ms", f.p99, theirs.p99, "wrk, 64 open connections, responses of 1 KB")
 }

@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -74,14 +75,19 @@ func routers(t *testing.T, r *rack, rows *bench.Report) {
 	if err := os.WriteFile(hosts, []byte("127.0.0.1 web.shop.localhost\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	oursOpen, peerOpen, openFirst := oursTLS, peerTLS, bench.OpenFirst(t)
 	for range 3 {
 		for _, x := range all {
 			x.measure(t, hosts)
 		}
+		oursOpen.measure(t, hosts, "--script", openFirst)
+		peerOpen.measure(t, hosts, "--script", openFirst)
 	}
 	rows.Add("router_cpu_over_haproxy", bench.Median(ours.cost), "us/req", "haproxy, one thread", bench.Median(peer.cost), "median of 3 x 4 s in turns, wrk -c64, each proxy alone on a processor; p99 "+ours.tails()+", haproxy "+peer.tails())
 	rows.Add("router_tls_cpu_over_haproxy", bench.Median(oursTLS.cost), "us/req", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.cost), "same over TLS")
 	rows.Add("router_tls_p99_over_haproxy", bench.Median(oursTLS.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.p99), "same, with the handshakes in the measured time; "+oursTLS.tails()+" against "+peerTLS.tails()+"; the goal is 1.25")
+	rows.Add("router_tls_open_p99_over_haproxy", bench.Median(oursOpen.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerOpen.p99), "same, but wrk only opens its connections in the first second; "+oursOpen.tails()+" against "+peerOpen.tails())
+	handshakes(t, rows, r.HTTPS, p[1])
 	rows.Add("router_cpu_over_nethttp", bench.Median(ours.cost), "us/req", "httputil.ReverseProxy", bench.Median(plain.cost), "same, plain; p99 "+plain.tails())
 }
 
@@ -206,11 +212,11 @@ func TestReverseProxy(t *testing.T) {
 
 // measure loads a proxy for a while. The loader knows the app by its name, for that is what a
 // certificate is chosen by; nobody else sees the file of names.
-func (x *proxy) measure(t *testing.T, hosts string) {
+func (x *proxy) measure(t *testing.T, hosts string, flags ...string) {
 	t.Helper()
 	before := cpuTime(x.pid)
-	const script = `mount --bind "$0" /etc/hosts && exec taskset -c 1 wrk -t1 -c64 -d4s --latency "$1"`
-	out, err := exec.Command("unshare", "-m", "sh", "-c", script, hosts, x.url).CombinedOutput()
+	const script = `mount --bind "$0" /etc/hosts && exec taskset -c 1 wrk -t1 -c64 -d4s --latency "$@"`
+	out, err := exec.Command("unshare", slices.Concat([]string{"-m", "sh", "-c", script, hosts}, flags, []string{x.url})...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("wrk: %v\n%s", err, out)
 	}
