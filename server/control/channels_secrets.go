@@ -3,6 +3,7 @@ package control
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -45,12 +46,20 @@ func (s *Secrets) ValuesOf(v *state.View, app api.AppName) ([]alerts.Value, erro
 		return nil, nil
 	}
 	l := &valueList{seen: map[string]bool{}}
-	for _, r := range releasesInUse(v, a) {
+	jobs := jobsInUse(v, app)
+	for _, r := range releasesInUse(v, a, jobs) {
 		secrets, err := s.Release(r)
 		if err != nil {
 			return nil, err
 		}
-		l.addRelease(&secrets)
+		l.addRelease(r, &secrets)
+	}
+	for _, j := range jobs {
+		given, err := s.Job(j)
+		if err != nil {
+			return nil, err
+		}
+		l.addAll(given.Env)
 	}
 	for b := range v.SourceBuilds(app) { // the newest
 		secrets, err := s.Build(b)
@@ -94,7 +103,7 @@ func (s *Secrets) addPasswords(l *valueList, v *state.View, a *api.App) error {
 	return err
 }
 
-func (l *valueList) addRelease(secrets *api.ReleaseSecrets) {
+func (l *valueList) addRelease(r *api.Release, secrets *api.ReleaseSecrets) {
 	l.addAll(secrets.Env)
 	l.addAll(secrets.Generated)
 	for _, name := range slices.Sorted(maps.Keys(secrets.Services)) {
@@ -103,11 +112,38 @@ func (l *valueList) addRelease(secrets *api.ReleaseSecrets) {
 	for _, name := range slices.Sorted(maps.Keys(secrets.Resources)) {
 		l.add("", secrets.Resources[name])
 	}
+	for _, name := range slices.Sorted(maps.Keys(secrets.Jobs)) {
+		l.addAll(secrets.Jobs[name].Env)
+	}
+	for _, t := range r.Timers {
+		for _, parameter := range secrets.Timers[t.Name] {
+			if name, value, _ := strings.Cut(parameter, "="); t.Job != "" { // other timers have a command there
+				l.add(name, value)
+			}
+		}
+	}
+}
+
+// jobsInUse returns the jobs that evidence can come from: the newest, those with processes, and the last failed one of
+// each name.
+func jobsInUse(v *state.View, app api.AppName) (list []*state.Job) {
+	const newest = 20
+	failed := map[api.JobName]bool{}
+	for j := range v.Jobs(app) {
+		last := j.Status == api.JobFailed && !failed[j.Spec.Name]
+		if last {
+			failed[j.Spec.Name] = true
+		}
+		if last || len(list) < newest || j.Counts.Running > 0 {
+			list = append(list, j)
+		}
+	}
+	return list
 }
 
 // releasesInUse returns the releases that evidence can come from: the active one, those of the last deployments, and
-// those of all processes on record.
-func releasesInUse(v *state.View, a *api.App) (list []*api.Release) {
+// those of some jobs and of all processes on record.
+func releasesInUse(v *state.View, a *api.App, jobs []*state.Job) (list []*api.Release) {
 	const deployments = 3
 	ids, n := map[api.ReleaseID]bool{a.Release: true}, 0
 	for d := range v.Deployments(a.Name) {
@@ -117,6 +153,9 @@ func releasesInUse(v *state.View, a *api.App) (list []*api.Release) {
 	}
 	for p := range v.ProcessesOfApp(a.Name) {
 		ids[p.Release] = true
+	}
+	for _, j := range jobs {
+		ids[j.Release] = true
 	}
 	for r := range v.Releases(a.Name) {
 		if ids[r.ID] {
