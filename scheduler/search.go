@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"math"
 	"strconv"
 
 	"slipway/api"
@@ -41,6 +42,8 @@ type search struct {
 	queue         []int32    // heap of buckets, if there are many
 	// placed is told of each node that is chosen, before it is ranked again. It can be nil.
 	placed func(api.NodeID)
+	// portion is how many copies in a row a node gets, if it has room for them; 0 means one.
+	portion int32
 }
 
 // ranked is a special candidate with its full score.
@@ -141,7 +144,11 @@ func (s *search) rank(i int32) {
 	}
 	b := s.sh.nodeResults[i].bucket
 	key := s.sh.key(s.c, i, s.sh.classResultOf(s.c, i))
-	s.ranked[b] = push(s.ranked[b], ranked{shared(key) - s.c.penalty(i), entry{key, i}}, s.better)
+	score := shared(key) - s.c.penalty(i)
+	if s.portion > 1 && s.c.marks[i].own%s.portion != 0 {
+		score = math.MaxInt64
+	}
+	s.ranked[b] = push(s.ranked[b], ranked{score, entry{key, i}}, s.better)
 }
 
 // isBarred reports whether the request excludes a node.

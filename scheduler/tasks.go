@@ -191,6 +191,9 @@ func (r *taskRun) fill(w *Work, q *request, key fullKey, most int, share float64
 	nodes := newSearch(r.cluster, key.shape, q)
 	defer nodes.done()
 	nodes.placed = w.Placed
+	if most > r.in.MovesMax { // or each node would get one task from each plan, and a message costs as much as many tasks
+		nodes.portion = int32(most / max(1, len(r.cluster.ids)))
+	}
 	for n := 0; n < most && r.left > 0 && (n == 0 || r.share(w.App) <= share); n++ {
 		i, grant, ok := nodes.next(0)
 		if !ok {

@@ -3,12 +3,14 @@ package sim
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/scheduler"
 	"slipway/server/jobs"
 	"slipway/server/sizing"
 	"slipway/server/steps"
@@ -391,5 +393,28 @@ func TestAJobWithAnImagePassesNoGate(t *testing.T) {
 	}
 	if _, left := b.State.View().Build("BIMAGE"); left {
 		t.Error("its build is left")
+	}
+}
+
+// TestNodesGetAHugeJobInPortions: a plan that cannot place all tasks uses few nodes. Smaller jobs are spread.
+func TestNodesGetAHugeJobInPortions(t *testing.T) {
+	t.Parallel()
+	s := state.New()
+	for i := range 100 {
+		id := fmt.Sprint("n", i)
+		s.Apply(uint64(i+1), state.Entry{Command: state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: id,
+			Capacity:   api.Amount{CPU: 8000, Memory: api.GiB},
+			Attributes: map[string]string{api.AttributeFormat: fmt.Sprint(api.AgentFormat)}}}})
+	}
+	spec := &api.ServiceSpec{Name: "work", Batch: true, Scale: api.Scale{Ask: api.Amount{CPU: 1000}}}
+	for ready, want := range map[int]int{80: 80, 400: 20, 1_000_000: 10} {
+		w, on := &scheduler.Work{App: "a", Spec: spec, Ready: ready}, map[api.NodeID]bool{}
+		scheduler.NewCluster(s.View()).Tasks(s.View(), []*scheduler.Work{w}, scheduler.Input{IDs: api.NewIDs(1), MovesMax: 80})
+		for _, task := range w.On {
+			on[task.Node] = true
+		}
+		if len(w.On) != 80 || len(on) != want {
+			t.Errorf("%d of %d tasks are on %d nodes, want %d; %+v", len(w.On), ready, len(on), want, w.Wait)
+		}
 	}
 }
