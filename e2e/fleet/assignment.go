@@ -23,8 +23,8 @@ type assignment struct {
 	} `json:"build"`
 }
 
-// readAssignment reads an assignment; that of a copy only as far as it has to. Real agents read all of it, but each on
-// processors of its own. Here, they would take an eighth of the processors from the servers that are measured.
+// readAssignment reads an assignment; that of a copy or a task only as far as it has to. Real agents read all of it,
+// but each on processors of its own. Here, they would take an eighth of the processors from the measured servers.
 func readAssignment(doc []byte) (p assignment, err error) {
 	if p, ok := skim(doc); ok {
 		return p, nil
@@ -34,8 +34,8 @@ func readAssignment(doc []byte) (p assignment, err error) {
 	return whole, err
 }
 
-// skim reads the beginning of the assignment of a copy, in the order in which the leader writes it. It returns false
-// for any other document.
+// skim reads the beginning of the assignment of a copy or a task, in the order in which the leader writes it. It
+// returns false for any other document.
 func skim(doc []byte) (p assignment, ok bool) {
 	ok = true
 	// next returns what follows a text, up to the byte end.
@@ -51,5 +51,5 @@ func skim(doc []byte) (p assignment, ok bool) {
 	p.Slot, p.App = slot, api.AppName(next(`},"app":"`, '"'))
 	p.Service = api.ServiceName(next(`","service":"`, '"'))
 	p.Kind = api.Kind(next(`","kind":"`, '"'))
-	return p, ok && badSlot == nil && badDesired == nil && p.Kind == api.KindService
+	return p, ok && badSlot == nil && badDesired == nil && (p.Kind == api.KindService || p.Kind == api.KindTask)
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"flag"
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ var (
 func TestBenchJobs(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_JOBS")
 	r := start(t, 4*benchLimit)
-	r.fleet(Config{Nodes: *jobNodes, Capacity: roomy})
+	f := r.fleet(Config{Nodes: *jobNodes, Capacity: roomy})
 	const web = "services:\n  s:\n    image: fleet/worker:1\n    scale: {count: 10, cpu: 10, memory: 16}\n    variables: {N: '%d'}\n" +
 		"    deployment: {watch: 1}\n"
 	n := 0
@@ -37,6 +38,8 @@ func TestBenchJobs(t *testing.T) {
 	r.deployed("batch", "jobs:\n  work: {image: fleet/worker:1, cpu: 1000, memory: 64}\n")
 	usual := bench.Median([]time.Duration{deploy(), deploy(), deploy()})
 	before, _ := r.peakMemory()
+	busy, own := r.busy(), processorTime(os.Getpid())
+	t.Log("the job begins")
 	began := time.Now()
 	j, err := r.RunJob(r.ctx, "batch", api.JobRequest{Name: "work", Tasks: *jobTasks})
 	submitted := time.Since(began)
@@ -48,6 +51,9 @@ func TestBenchJobs(t *testing.T) {
 	if j, err = r.WaitJob(r.ctx, "batch", j.ID, nil); err != nil || j.Status != api.JobSucceeded {
 		t.Fatalf("%+v, %v", j, err)
 	}
+	each := func(all time.Duration) time.Duration { return all / time.Duration(*jobTasks) }
+	t.Logf("CPU time for each task: %s of the three servers, %s of the nodes; %s", each(r.busy()-busy),
+		each(processorTime(os.Getpid())-own), f.Broken())
 	peak, err := r.peakMemory()
 	if err != nil {
 		t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 	"slipway/raftstore/state"
 )
 
-// assignmentCache writes assignments. The copies of a service differ in little, and to decrypt and write what they
-// share takes ten times as long as the rest. So the shared part is cached, but only for a moment, because it contains
-// secrets. The zero value is ready to use.
+// assignmentCache writes assignments. The copies of a service differ in little, as do the tasks of a job, and to
+// decrypt and write what they share takes ten times as long as the rest. So the shared part is cached, but only for a
+// moment, because it contains secrets. The zero value is ready to use.
 type assignmentCache struct {
 	mu   sync.Mutex
 	kept map[templateKey]*template
@@ -27,6 +27,7 @@ type copyKey struct {
 	release api.ReleaseID
 	service api.ServiceName
 	ask     api.Amount
+	job     api.JobID
 }
 
 // keptFor is how long the cache may keep secrets.
@@ -39,6 +40,7 @@ type templateKey struct {
 	service  api.ServiceName
 	release  api.ReleaseID
 	ask      api.Amount
+	job      api.JobID
 	override *api.ScaleOverride
 	purge    bool
 	volumes  string
@@ -75,13 +77,23 @@ func (d *assignmentCache) appendAssignment(b []byte, v *state.View, p *api.Proce
 	b = append(b, p.ID...)
 	b = append(b, '"')
 	b = append(b, t.env...)
-	b = append(b, '}')
+	if p.Kind == api.KindTask {
+		b = append(b, `,"`+taskVariable+`":"`...)
+		b = strconv.AppendInt(b, int64(p.Run.Index), 10)
+		b = append(b, `","`+tryVariable+`":"`...)
+		b = strconv.AppendInt(b, int64(p.Run.Task.Try), 10)
+		b = append(b, `"},"run":`...)
+		b = append(b, pb.Marshal(p.Run)...)
+	} else {
+		b = append(b, '}')
+	}
 	return append(b, t.rest...), nil
 }
 
-// template returns what the copies of a service share. It returns nil for a process that shares nothing with others.
+// template returns what the copies of a service, or the tasks of a job, share. It returns nil for a process that shares
+// nothing with others.
 func (d *assignmentCache) template(v *state.View, p *api.Process, open secrets) (*template, error) {
-	if p.Kind != api.KindService || p.Grant != nil || !plainText(p.ID) {
+	if p.Kind != api.KindService && p.Kind != api.KindTask || p.Grant != nil || !plainText(p.ID) {
 		return nil, nil
 	}
 	d.mu.Lock()
@@ -89,7 +101,7 @@ func (d *assignmentCache) template(v *state.View, p *api.Process, open secrets) 
 	if d.index != v.Index() || d.recent == nil {
 		d.index, d.recent = v.Index(), map[copyKey]*template{}
 	}
-	key := copyKey{p.Release, p.Service, p.Ask}
+	key := copyKey{p.Release, p.Service, p.Ask, p.Job()}
 	if t := d.recent[key]; t != nil {
 		return t, nil
 	}
@@ -100,7 +112,7 @@ func (d *assignmentCache) template(v *state.View, p *api.Process, open secrets) 
 
 // keptTemplate is template for a copy that is not among the recent ones.
 func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secrets) (*template, error) {
-	at := templateKey{rack: v.Rack().Name, app: p.App, service: p.Service, release: p.Release, ask: p.Ask}
+	at := templateKey{rack: v.Rack().Name, app: p.App, service: p.Service, release: p.Release, ask: p.Ask, job: p.Job()}
 	if service, ok := v.Service(p.Key()); ok {
 		at.override = service.Override
 	}
@@ -133,6 +145,10 @@ func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secre
 // newTemplate makes a template from the assignment of one copy.
 func newTemplate(a api.Assignment) *template {
 	delete(a.Env, "PROCESS")
+	if a.Kind == api.KindTask {
+		delete(a.Env, taskVariable)
+		delete(a.Env, tryVariable)
+	}
 	t := &template{}
 	if members := pb.Marshal(a.Env); len(a.Env) > 0 {
 		t.env = append([]byte{','}, members[1:len(members)-1]...)

@@ -71,7 +71,8 @@ type Server struct {
 	held      chan struct{}
 	doubts    chan struct{}
 
-	cache assignmentCache
+	cache   assignmentCache
+	storing atomic.Int64 // reports of processes that are proposed, and not applied yet
 }
 
 // New returns a Server.
@@ -371,7 +372,9 @@ func (s *Server) statuses(ctx context.Context, c *session, m *pb.Statuses) error
 		update.Statuses = append(update.Statuses, processes.ReportOf(api.ProcessID(id), status))
 	}
 	update.Statuses.Sort()
+	s.storing.Add(int64(len(update.Statuses)))
 	res, err := s.cfg.Store.Propose(ctx, s.entry(c.node, update))
+	s.storing.Add(-int64(len(update.Statuses)))
 	if raftstore.TooLarge(err) { // one process's report: drop it, so that later ones are stored
 		s.cfg.Log.Error("reports left out", "node", c.node, "processes", len(m.Process), "err", err)
 	} else if err != nil {

@@ -9,6 +9,9 @@ import (
 	"slipway/raftstore/state"
 )
 
+// These variables differ between the tasks of a job.
+const taskVariable, tryVariable = "SLIPWAY_TASK", "SLIPWAY_TRY"
+
 // taskAssignment completes the assignment of a task of a job.
 func (o *origin) taskAssignment(a *api.Assignment) error {
 	j, ok := o.v.Job(o.p.Job())
@@ -34,7 +37,7 @@ func (o *origin) taskAssignment(a *api.Assignment) error {
 	}
 	maps.Copy(a.Env, given.Env)
 	a.Env["SLIPWAY_JOB"], a.Env["SLIPWAY_TASKS"] = string(j.ID), strconv.Itoa(j.Spec.Tasks)
-	a.Env["SLIPWAY_TASK"], a.Env["SLIPWAY_TRY"] = strconv.Itoa(o.p.Run.Index), strconv.Itoa(o.p.Run.Task.Try)
+	a.Env[taskVariable], a.Env[tryVariable] = strconv.Itoa(o.p.Run.Index), strconv.Itoa(o.p.Run.Task.Try)
 	return addGeneration(o.v, o.p, a)
 }
 

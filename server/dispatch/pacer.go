@@ -1,12 +1,9 @@
 package dispatch
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"math"
 	"runtime/metrics"
-	"slices"
 	"time"
 
 	"slipway/api"
@@ -65,6 +62,8 @@ type pacer struct {
 	waiting []*session    // sessions not yet woken for the documents
 	cost    time.Duration // estimated, for each of them
 
+	backlog backlog
+
 	until time.Time  // when the started work should be done
 	woke  time.Time  // when the last batch was woken
 	queue func() int // how many goroutines wait for a processor
@@ -85,17 +84,22 @@ func (k *pacer) run(ctx context.Context, updates <-chan raftstore.Update) {
 			}
 			k.handle(ctx, u)
 		case <-timer.C:
+			tasks := k.backlogTurn(time.Now()) <= 0 // asked first, or documents could take every turn
 			if k.idle(time.Now()) <= 0 {
 				k.act(ctx)
 			}
+			if tasks {
+				k.wakeBacklog()
+			}
 		}
-		timer.Reset(k.idle(time.Now()))
+		timer.Reset(min(k.idle(time.Now()), k.backlogTurn(time.Now())))
 	}
 }
 
 // handle takes a newer state and wakes the sessions whose assignments changed. If these are few, they go before the
 // sessions that already wait.
 func (k *pacer) handle(ctx context.Context, u raftstore.Update) {
+	k.deferTasks(k.docs.view, u.View, u.Changes) // only this goroutine writes the view
 	if u.Changes.All || len(u.Changes.Assigned) > priorityMax {
 		for len(k.waiting) > 0 && k.awaitTurn(ctx, k.cost) {
 			k.act(ctx)
@@ -248,19 +252,14 @@ func (s *Server) endDownSessions(v *state.View, ch state.Changes) {
 // Their reports come back in about this order. So servers copy the pages of their state one after the other, and not
 // the same ones again and again.
 func (s *Server) affected(ch state.Changes, all bool) (assigned, others []*session) {
-	nodes := slices.SortedFunc(maps.Keys(ch.Assigned), func(a, b api.NodeID) int {
-		return cmp.Compare(ch.Assigned[a], ch.Assigned[b])
-	})
+	assigned = s.outdate(byProcess(ch.Assigned))
+	if !all {
+		return assigned, nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, node := range nodes {
-		if c := s.sessions[node]; c != nil {
-			c.stale.Store(true)
-			assigned = append(assigned, c)
-		}
-	}
 	for node, c := range s.sessions {
-		if _, first := ch.Assigned[node]; all && !first {
+		if _, first := ch.Assigned[node]; !first {
 			if ch.All {
 				c.stale.Store(true)
 			}
@@ -268,4 +267,17 @@ func (s *Server) affected(ch state.Changes, all bool) (assigned, others []*sessi
 		}
 	}
 	return assigned, others
+}
+
+// outdate notes that the assignments of nodes have changed, and returns their sessions.
+func (s *Server) outdate(nodes []api.NodeID) (sessions []*session) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, node := range nodes {
+		if c := s.sessions[node]; c != nil {
+			c.stale.Store(true)
+			sessions = append(sessions, c)
+		}
+	}
+	return sessions
 }

@@ -23,6 +23,8 @@ type sentState struct {
 	takesRoutes bool
 	// isolation is nil for an agent that does not know of it.
 	isolation *isolationVersion
+	// tasks is how many of the assignments that the last message added or took away may be those of tasks.
+	tasks int
 }
 
 // gapMax is the longest that new assignments wait for those before them.
@@ -62,7 +64,8 @@ func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 // for each, a million assignments would leave 700 MB of garbage.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// sendOnce sends what an agent has not received yet, and returns how many assignments it added or took away.
+// sendOnce sends what an agent has not received yet, and returns how many assignments it added or took away. Tasks
+// do not count: the backlog paces them, and a copy must not wait because of them.
 func (s *Server) sendOnce(c *session, has *sentState) (assigned int, err error) {
 	buffer := buffers.Get().(*[]byte)
 	defer func() {
@@ -70,13 +73,14 @@ func (s *Server) sendOnce(c *session, has *sentState) (assigned int, err error) 
 		*buffer = (*buffer)[:0]
 		buffers.Put(buffer)
 	}()
+	has.tasks = 0
 	for _, m := range s.updates(c, has, buffer) {
 		assigned += len(m.GetAssignments().GetAssignment()) + len(m.GetAssignments().GetGone())
 		if err := c.send(m); err != nil {
 			return 0, err
 		}
 	}
-	return assigned, nil
+	return assigned - has.tasks, nil
 }
 
 // gap returns how long a session waits after it sent assignments, to send the next changes together. A large plan comes
@@ -156,6 +160,9 @@ func (s *Server) assigned(
 	if !set.Change {
 		diff.fresh, set.Gone = diff.now, nil
 	}
+	if hasJobs(v) {
+		has.tasks = len(set.Gone)
+	}
 	left := map[api.ProcessID]bool{}
 	for _, a := range diff.fresh {
 		p, _ := v.Process(a.ID)
@@ -167,6 +174,9 @@ func (s *Server) assigned(
 			continue
 		}
 		set.Assignment, *buffer = append(set.Assignment, longer[len(*buffer):]), longer
+		if p.Kind == api.KindTask {
+			has.tasks++
+		}
 	}
 	return diff.without(left, has.assigned), &pb.ServerMessage{Kind: &pb.ServerMessage_Assignments{Assignments: set}}
 }

@@ -1,0 +1,93 @@
+package dispatch
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// A large job changes the assignments of most nodes all the time. So nodes whose only news are tasks wait in a backlog,
+// and all other assignments pass them. The backlog also waits, for wakeMax at most, while more than storingMax reports
+// are on their way into the log: those of a deployment would queue behind the ones that it causes.
+const storingMax = 1000
+
+// backlog has the nodes that wait to be told of tasks, each once, in the order of their arrival.
+type backlog struct {
+	nodes []api.NodeID
+	has   map[api.NodeID]bool
+	woke  time.Time // when the last of them were woken
+}
+
+// deferTasks moves the nodes whose only news are tasks from the changes to the backlog.
+func (k *pacer) deferTasks(before, now *state.View, ch state.Changes) {
+	if ch.All || len(ch.Assigned) == 0 || !hasJobs(now) {
+		return
+	}
+	b := &k.backlog
+	if b.has == nil {
+		b.has = map[api.NodeID]bool{}
+	}
+	for _, node := range byProcess(ch.Assigned) {
+		if !onlyTasks(before, now, node) {
+			continue
+		}
+		if delete(ch.Assigned, node); !b.has[node] {
+			b.has[node], b.nodes = true, append(b.nodes, node)
+		}
+	}
+}
+
+// byProcess returns nodes in the order of their processes.
+func byProcess(assigned map[api.NodeID]api.ProcessID) []api.NodeID {
+	return slices.SortedFunc(maps.Keys(assigned), func(a, b api.NodeID) int {
+		return cmp.Compare(assigned[a], assigned[b])
+	})
+}
+
+func hasJobs(v *state.View) bool {
+	for range v.JobsOpen() {
+		return true
+	}
+	return false
+}
+
+// onlyTasks reports whether a node has nothing to stop, and nothing to start but tasks.
+func onlyTasks(before, now *state.View, node api.NodeID) bool {
+	diff := compare(slices.Collect(before.AssignedTo(node)), now.AssignedTo(node))
+	for _, a := range diff.fresh {
+		if p, _ := now.Process(a.ID); p.Kind != api.KindTask || a.Desired != api.DesiredRun {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(diff.gone, func(id string) bool {
+		p, _ := before.Process(api.ProcessID(id))
+		return p.Kind != api.KindTask
+	})
+}
+
+// backlogTurn returns how long the backlog must wait.
+func (k *pacer) backlogTurn(now time.Time) time.Duration {
+	switch {
+	case len(k.backlog.nodes) == 0:
+		return math.MaxInt64
+	case k.server.storing.Load() > storingMax && now.Sub(k.backlog.woke) < wakeMax:
+		return time.Millisecond // nothing signals fewer, so poll
+	}
+	return k.turn(now, assignedCost)
+}
+
+// wakeBacklog wakes the first sessions of the backlog.
+func (k *pacer) wakeBacklog() {
+	b := &k.backlog
+	first := b.nodes[:min(len(b.nodes), batch(assignedCost))]
+	b.nodes, b.woke = b.nodes[len(first):], time.Now()
+	for _, node := range first {
+		delete(b.has, node)
+	}
+	k.poke(k.server.outdate(first), assignedCost)
+}
