@@ -3,6 +3,7 @@ package bubble
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -144,5 +145,86 @@ func TestAJobFromAnImageNeedsNoRelease(t *testing.T) {
 			t.Errorf("a variable of the app: %q", out)
 		}
 		r.refusesJob(api.JobRequest{Image: "a b"}, api.CodeInvalid, "no image reference")
+	})
+}
+
+// TestTimersThatForbidAndReplaceJobs: the jobs never end by themselves.
+func TestTimersThatForbidAndReplaceJobs(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("shop", shop+`jobs:
+  long: {service: web, cpu: 10, memory: 16}
+timers:
+  forbid: {schedule: "* * * * *", job: long, concurrency: forbid}
+  replace: {schedule: "* * * * *", job: long, concurrency: replace}
+`))
+		byHand, err := r.RunJob(r.ctx, "shop", api.JobRequest{Name: "long"})
+		r.must(byHand, err)
+		of := func(timer api.TimerName) []api.JobInfo { // newest first
+			all, err := r.Jobs(r.ctx, "shop")
+			r.must(nil, err)
+			return slices.DeleteFunc(all, func(j api.JobInfo) bool { return j.Timer != timer })
+		}
+		r.await("three runs", 4*time.Minute, func() bool {
+			runs := of("replace")
+			return len(runs) == 3 && runs[0].Running == 1 && runs[1].Status.Ended()
+		})
+		for _, j := range of("replace")[1:] {
+			if j.Status != api.JobCancelled || !strings.Contains(j.Cause, "timer replace replaces it") {
+				t.Errorf("a run that was replaced: %+v", j)
+			}
+		}
+		for _, timer := range []api.TimerName{"forbid", ""} {
+			if runs := of(timer); len(runs) != 1 || runs[0].Status != api.JobRunning {
+				t.Fatalf("the jobs of timer %q: %+v", timer, runs)
+			}
+		}
+		r.must(r.CancelJob(r.ctx, "shop", of("forbid")[0].ID))
+		r.await("a run after the end", 2*time.Minute, func() bool { return len(of("forbid")) == 2 })
+	})
+}
+
+// TestARetryObeysTheTeamOfToday: its members may retry, in a pool and a quota that it still has.
+func TestARetryObeysTheTeamOfToday(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		red, blue := r.team("red", api.Quota{}), r.team("blue", api.Quota{})
+		defer red.Close()
+		defer blue.Close()
+		succeeded(r, red.deploy("shop", withJobs))
+		limit := func(q api.Quota) { r.must(r.SetTeam(r.ctx, api.Team{Name: "red", Quota: q})) }
+		j, _ := red.job(api.JobRequest{Name: "fail", Tasks: 1, Tries: 1}, api.JobFailed)
+		if _, err := blue.RetryJob(r.ctx, "shop", j.ID); api.CodeOf(err) != api.CodeDenied && api.CodeOf(err) != api.CodeNotFound {
+			t.Errorf("a retry by another team: %v", err)
+		}
+
+		limit(api.Quota{CPU: new(api.MilliCPU(1))})
+		r.must(red.RetryJob(r.ctx, "shop", j.ID))
+		wait(10 * time.Second)
+		if j, err := red.Job(r.ctx, "shop", j.ID); err != nil || j.Wait.Kind != api.WaitQuota || j.Waiting != 1 {
+			t.Errorf("above the quota: %+v, %v", j, err)
+		}
+		limit(api.Quota{})
+		red.jobEnds(j.ID, api.JobFailed)
+
+		r.must(r.PutPool(r.ctx, api.Pool{Name: "large"}))
+		j, err := red.RunJob(r.ctx, "shop", api.JobRequest{Name: "fail", Pool: "large"})
+		r.must(j, err)
+		r.must(red.CancelJob(r.ctx, "shop", j.ID))
+		limit(api.Quota{Pools: []api.PoolName{api.DefaultPool}})
+		r.fails(api.CodeExhausted, "allows only default")(red.RetryJob(r.ctx, "shop", j.ID))
+		red.jobEnds(j.ID, api.JobCancelled)
+	})
+}
+
+// TestAlertsHideParameters: the value is a part of what the node says about the task.
+func TestAlertsHideParameters(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("shop", shop+"jobs:\n  fail: {service: web, command: [exit, '3'], parameters: [TOKEN]}\n"))
+		h, stop := r.hook(named("", "all"))
+		defer stop()
+		r.job(api.JobRequest{Name: "fail", Parameters: map[string]string{"TOKEN": "code 3"}}, api.JobFailed)
+		wait(3 * time.Minute)
+		if said := fmt.Sprintf("%+v", h.take()); !strings.Contains(said, "exited with ${TOKEN}") || strings.Contains(said, "code 3") {
+			t.Error(said)
+		}
 	})
 }
