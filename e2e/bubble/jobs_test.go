@@ -205,7 +205,7 @@ func TestARetryObeysTheTeamOfToday(t *testing.T) {
 		limit(api.Quota{})
 		red.jobEnds(j.ID, api.JobFailed)
 
-		r.must(r.PutPool(r.ctx, api.Pool{Name: "large"}))
+		r.must(r.PutPool(r.ctx, api.Pool{Name: "large", Strategy: api.EvenOut}))
 		j, err := red.RunJob(r.ctx, "shop", api.JobRequest{Name: "fail", Pool: "large"})
 		r.must(j, err)
 		r.must(red.CancelJob(r.ctx, "shop", j.ID))

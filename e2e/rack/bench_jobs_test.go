@@ -22,11 +22,20 @@ func TestBenchTasks(t *testing.T) {
 	r := start(t)
 	r.Must("deploy", r.Source("batch", "jobs:\n  work: {build: ., command: [exit, '0'], cpu: 50, memory: 64}\n"), "-a", "batch")
 	r.Must("jobs", "run", "work", "-a", "batch") // unpacks the image
+	socket, namespace := engineOf(t, r)
+	removed := func() {
+		r.Await("no containers", time.Minute, func() (string, bool) {
+			left := ctr(t, socket, "-n", namespace, "containers", "ls", "-q")
+			return left, left == ""
+		})
+	}
+	removed()
 	began := time.Now()
 	r.Must("jobs", "run", "work", "-a", "batch", "--tasks", fmt.Sprint(*benchTasks), "--parallel", fmt.Sprint(atOnce))
+	ended := time.Since(began)
+	removed() // a node removes containers later, and ctr at once
 	ours := time.Since(began)
 
-	socket, namespace := engineOf(t, r)
 	image := strings.Fields(ctr(t, socket, "-n", namespace, "images", "ls", "-q"))[0]
 	var group errgroup.Group
 	group.SetLimit(atOnce)
@@ -45,5 +54,6 @@ func TestBenchTasks(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows.Add("job_tasks_s", ours.Seconds(), "s", "ctr run --rm", time.Since(began).Seconds(), fmt.Sprintf(
-		"%d tasks that end at once, %d at a time; those of ctr have no network and no log; limit 1.15 times", *benchTasks, atOnce))
+		"%d tasks that end at once, %d at a time, until all are removed (the job ended after %.1f s); "+
+			"those of ctr have no network and no log; limit 1.15 times", *benchTasks, atOnce, ended.Seconds()))
 }
