@@ -15,12 +15,17 @@ import (
 	"slipway/raftstore/state"
 )
 
-// HasSource reports whether a source is in the store already.
+// HasSource reports whether a source is in the store already, and on request what an upload may leave out.
 func (s *Server) HasSource(ctx context.Context, r *pb.HasSourceRequest) (*pb.HasSourceReply, error) {
-	if _, _, err := s.readApp(ctx, r.GetApp()); err != nil {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
 		return nil, pb.Error(err)
 	}
-	return &pb.HasSourceReply{Present: s.cfg.Objects.Has(r.GetDigest())}, nil
+	reply := &pb.HasSourceReply{Present: s.cfg.Objects.Has(r.GetDigest())}
+	if r.GetPieces() {
+		reply.Base, reply.Pieces = s.describeBase(ctx, v, a.Name)
+	}
+	return reply, nil
 }
 
 // UploadSource stores a source. It has only one chunk in memory at a time.
@@ -30,11 +35,21 @@ func (s *Server) UploadSource(stream grpc.ClientStreamingServer[pb.UploadSourceR
 		return err
 	}
 	ctx := stream.Context()
-	if _, _, err := s.readApp(ctx, first.GetApp()); err != nil {
+	v, a, err := s.readApp(ctx, first.GetApp())
+	if err != nil {
 		return pb.Error(err)
 	}
-	digest, size, err := s.cfg.Objects.Put(ctx,
-		&sourceChunks[*pb.UploadSourceRequest]{recv: stream.Recv, rest: first.GetChunk()}, s.cfg.SourceMax)
+	source := &changedSource{recv: stream.Recv}
+	source.take(first)
+	if first.GetBase() != "" {
+		base, err := s.openBase(ctx, v, a.Name, first.GetBase())
+		if err != nil {
+			return pb.Error(err)
+		}
+		defer base.Close()
+		source.base = base
+	}
+	digest, size, err := s.cfg.Objects.Put(ctx, source, s.cfg.SourceMax)
 	if err != nil {
 		return pb.Error(err)
 	}
