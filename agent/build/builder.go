@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,7 +23,8 @@ type Builder struct {
 	releases chan *lease
 	awake    atomic.Bool
 	// rack is the client of the rack's registry. Later builds reuse its connections.
-	rack *http.Client
+	rack     *http.Client
+	contexts *contextKeys
 }
 
 // Awake reports whether the engine runs, and so uses memory.
@@ -43,7 +43,8 @@ func New(config Config) (*Builder, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Builder{config: config, acquires: make(chan acquire), releases: make(chan *lease), rack: rack}, nil
+	return &Builder{config: config, acquires: make(chan acquire), releases: make(chan *lease), rack: rack,
+		contexts: &contextKeys{dir: config.keyDir()}}, nil
 }
 
 // Job is one build.
@@ -95,8 +96,8 @@ func (b *Builder) build(ctx context.Context, job Job) (map[api.ServiceName]api.I
 
 	images := map[api.ServiceName]api.Image{}
 	plans, err := b.prepare(ctx, &job)
-	if plans.source != "" {
-		defer os.RemoveAll(plans.source)
+	if plans.source != nil {
+		defer plans.source.close()
 	}
 	if err != nil {
 		return nil, err
@@ -136,12 +137,12 @@ func needed(name api.ServiceName) bool { return !strings.HasSuffix(string(name),
 
 // plans is the work that a job consists of.
 type plans struct {
-	source  string // the unpacked archive; empty when nothing is built
+	source  *tree // nil when nothing is built
 	builds  []*plan
 	mirrors map[string][]api.ServiceName // by image reference and logins
 }
 
-// prepare unpacks the source and decides for each service whether its image is built or mirrored. The caller removes
+// prepare unpacks the source and decides for each service whether its image is built or mirrored. The caller closes
 // plans.source, also after an error.
 func (b *Builder) prepare(ctx context.Context, job *Job) (plans, error) {
 	p := plans{mirrors: map[string][]api.ServiceName{}}
@@ -163,11 +164,8 @@ func (b *Builder) prepare(ctx context.Context, job *Job) (plans, error) {
 			same.services = append(same.services, service.Name)
 			continue
 		}
-		if p.source == "" {
-			if p.source, err = os.MkdirTemp(b.config.sourceDir(), string(job.Build.ID)+"-"); err != nil {
-				return p, fmt.Errorf("builder: %w", err)
-			}
-			if err := b.fetch(ctx, job, p.source); err != nil {
+		if p.source == nil {
+			if p.source, err = b.fetch(ctx, job); err != nil {
 				return p, err
 			}
 		}
@@ -182,27 +180,32 @@ func (b *Builder) prepare(ctx context.Context, job *Job) (plans, error) {
 	return p, nil
 }
 
-func (b *Builder) fetch(ctx context.Context, job *Job, dir string) error {
+func (b *Builder) fetch(ctx context.Context, job *Job) (*tree, error) {
 	if job.Build.Source == "" {
-		return api.Errorf(api.CodeInvalid, "build %s of app %s: a service is to be built, but no source was uploaded",
+		return nil, api.Errorf(api.CodeInvalid, "build %s of app %s: a service is to be built, but no source was uploaded",
 			job.Build.ID, job.App)
 	}
 	r, err := job.Fetch(ctx, job.Build.Source)
 	if err != nil {
-		return fmt.Errorf("fetch source %s: %w", job.Build.Source, err)
+		return nil, fmt.Errorf("fetch source %s: %w", job.Build.Source, err)
 	}
 	defer r.Close()
-	setuid, err := unpack(ctx, r, dir, b.config.Source)
+	source, err := unpack(ctx, r, b.config.sourceDir(), b.config.Source)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(setuid) > 0 {
-		job.Log("stderr",
-			fmt.Sprintf("warning: set-user-ID bits of the source are dropped: %s; set them in the Dockerfile: RUN chmod u+s FILE", strings.Join(setuid, ", ")))
+	if len(source.setuid) > 0 {
+		job.Log("stderr", fmt.Sprintf(
+			"warning: set-user-ID bits of the source are dropped: %s; set them in the Dockerfile: RUN chmod u+s FILE",
+			strings.Join(source.setuid, ", ")))
 	}
-	removed, err := stripSource(dir, keepsGit(job))
+	removed, err := stripSource(source, keepsGit(job))
+	if err != nil {
+		source.close()
+		return nil, err
+	}
 	for _, line := range removed {
 		job.Log("stderr", line)
 	}
-	return err
+	return source, nil
 }

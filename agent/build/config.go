@@ -178,6 +178,7 @@ func (t registryTransport) CloseIdleConnections() { t.next.CloseIdleConnections(
 
 func (c *Config) engineDir() string { return filepath.Join(c.Root, "engine") }
 func (c *Config) sourceDir() string { return filepath.Join(c.Root, "source") }
+func (c *Config) keyDir() string    { return filepath.Join(c.Root, "contexts") }
 func (c *Config) tempDir() string   { return filepath.Join(c.Root, "tmp") }
 func (c *Config) socket() string    { return filepath.Join(c.Root, "builder.sock") }
 
@@ -186,7 +187,7 @@ func (c *Config) makeDirs() error {
 	if err := os.RemoveAll(c.sourceDir()); err != nil {
 		return fmt.Errorf("builder: remove old sources: %w", err)
 	}
-	for _, d := range []string{c.engineDir(), c.sourceDir(), c.tempDir()} {
+	for _, d := range []string{c.engineDir(), c.sourceDir(), c.keyDir(), c.tempDir()} {
 		if err := os.MkdirAll(d, 0o700); err != nil {
 			return fmt.Errorf("builder: %w", err)
 		}

@@ -25,7 +25,13 @@
 // - Each app has its own cache mounts, and its own results of the steps that use those or secrets.
 // - All steps share one limit of memory and of processes; the engine has its own.
 // - A build may take an hour.
-// - A source archive is unpacked with Unpack, which trusts nothing.
+// - A source archive is read by unpack, which trusts nothing, and creates no file with a name from it.
+//
+// # Sources
+//
+// Each build fetches its whole source, and the engine reads it from a tree in memory. The engine keeps a copy of the
+// context of each service in its cache, and requests only the files that differ from it. See contextKeys for when it
+// must not use that copy.
 //
 // # Where images are found
 //

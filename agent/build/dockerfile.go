@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -28,14 +28,14 @@ const (
 type plan struct {
 	services []api.ServiceName
 	// context is the build context, the directory that is sent to the engine.
-	context    string
+	context    buildContext
 	dockerfile string // below context
 	target     string
 	args       map[string]string
 }
 
-// planBuild finds the files of a build stanza in source, a directory that Unpack has filled.
-func planBuild(source string, service *api.ServiceSpec, job *Job) (*plan, error) {
+// planBuild finds the files of a build stanza in a source.
+func planBuild(source *tree, service *api.ServiceSpec, job *Job) (*plan, error) {
 	spec := *service.Build
 	if spec.Path == "" {
 		spec.Path = "."
@@ -43,13 +43,13 @@ func planBuild(source string, service *api.ServiceSpec, job *Job) (*plan, error)
 	if spec.Dockerfile == "" {
 		spec.Dockerfile = dockerfileDefault
 	}
-	dir, err := within(source, spec.Path)
+	dir, err := source.root.resolve(spec.Path)
 	if err != nil {
 		return nil, api.Errorf(api.CodeInvalid, "service %s: build path %q: %w", service.Name, spec.Path, err)
 	}
-	file, err := within(dir, spec.Dockerfile)
+	file, err := dir.resolve(spec.Dockerfile)
 	if errors.Is(err, fs.ErrNotExist) && spec.Dockerfile == dockerfileDefault { // as Docker does
-		if file, err = within(dir, strings.ToLower(dockerfileDefault)); err == nil {
+		if file, err = dir.resolve(strings.ToLower(dockerfileDefault)); err == nil {
 			spec.Dockerfile = strings.ToLower(dockerfileDefault)
 		}
 	}
@@ -60,13 +60,15 @@ func planBuild(source string, service *api.ServiceSpec, job *Job) (*plan, error)
 	if err != nil {
 		return nil, api.Errorf(api.CodeInvalid, "service %s: dockerfile %q: %w", service.Name, spec.Dockerfile, err)
 	}
-	for _, text := range []string{file, file + ignoreFile, filepath.Join(dir, ignoreFile)} {
-		if err := asUTF8(text); err != nil {
+	own, _ := dir.resolve(spec.Dockerfile + ignoreFile) // both may be missing
+	common, _ := dir.resolve(ignoreFile)
+	for _, text := range []*node{file, own, common} {
+		if err := source.asUTF8(text); err != nil {
 			return nil, fmt.Errorf("service %s: read what is saved as UTF-16: %w", service.Name, err)
 		}
 	}
-	p := &plan{context: dir, dockerfile: spec.Dockerfile, target: spec.Target}
-	declared, stages, err := readDockerfile(file)
+	p := &plan{context: buildContext{source, dir}, dockerfile: spec.Dockerfile, target: spec.Target}
+	declared, stages, err := source.readDockerfile(file)
 	if err != nil {
 		return nil, api.Errorf(api.CodeInvalid, "service %s: %s: %w", service.Name, filepath.Join(spec.Path, spec.Dockerfile),
 			err)
@@ -78,86 +80,61 @@ func planBuild(source string, service *api.ServiceSpec, job *Job) (*plan, error)
 	return p, nil
 }
 
-// within joins a relative path to dir, resolves links, and refuses a result outside dir.
-func within(dir, rel string) (string, error) {
-	if !filepath.IsLocal(rel) {
-		return "", errors.New("leads out of the source")
+// asUTF8 converts a file that Windows saved as UTF-16: the engine reads only UTF-8. It ignores nil, and what is no
+// small file.
+func (t *tree) asUTF8(file *node) error {
+	if file == nil || !file.mode.IsRegular() || file.size > dockerfileMax {
+		return nil // whoever needs it tells
 	}
-	dir, err := filepath.EvalSymlinks(dir)
-	if err != nil {
-		return "", err
-	}
-	file, err := filepath.EvalSymlinks(filepath.Join(dir, rel))
-	if e, ok := errors.AsType[*fs.PathError](err); ok {
-		return "", e.Err // hide the builder's own paths
-	}
-	if err != nil {
-		return "", err
-	}
-	if file != dir && !strings.HasPrefix(file, dir+string(filepath.Separator)) {
-		return "", errors.New("leads out of the source by a link")
-	}
-	return file, nil
-}
-
-// asUTF8 converts a file that Windows saved as UTF-16: the engine reads only UTF-8. Links and missing files are
-// ignored.
-func asUTF8(file string) error {
-	info, err := os.Lstat(file)
-	if err != nil || !info.Mode().IsRegular() || info.Size() > dockerfileMax {
-		return nil //nolint:nilerr // whoever needs it tells
-	}
-	text, err := os.ReadFile(file)
+	text, err := io.ReadAll(t.open(file))
 	if err != nil || !bytes.HasPrefix(text, []byte{0xff, 0xfe}) && !bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
 		return err
 	}
 	if text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text); err != nil {
 		return err
 	}
-	if err := os.WriteFile(file, text, info.Mode()); err != nil {
-		return err
-	}
-	return os.Chtimes(file, info.ModTime(), info.ModTime()) // the engine recognises the file by its time
+	return t.rewrite(file, text)
 }
 
-// readDockerfile returns the names of the arguments and of the stages that a Dockerfile declares. A file that it
-// cannot parse is left to the engine, whose error explains more.
-func readDockerfile(file string) (args, stages map[string]bool, err error) {
-	info, err := os.Stat(file)
-	if err != nil {
-		return nil, nil, err
-	}
-	if !info.Mode().IsRegular() {
+// readDockerfile returns the names of the arguments and of the stages that a Dockerfile declares.
+func (t *tree) readDockerfile(file *node) (args, stages map[string]bool, err error) {
+	if !file.mode.IsRegular() {
 		return nil, nil, errors.New("is not a file")
 	}
-	if info.Size() > dockerfileMax {
+	if file.size > dockerfileMax {
 		return nil, nil, errors.New("is larger than 2 MiB")
 	}
-	b, err := os.ReadFile(file)
+	text, err := io.ReadAll(t.open(file))
 	if err != nil {
 		return nil, nil, err
 	}
+	args, stages = declarations(text)
+	return args, stages, nil
+}
+
+// declarations is readDockerfile for a text. One that it cannot parse is left to the engine, whose error explains more.
+func declarations(text []byte) (args, stages map[string]bool) {
 	args, stages = map[string]bool{}, map[string]bool{}
-	parsed, err := parser.Parse(bytes.NewReader(b))
+	parsed, err := parser.Parse(bytes.NewReader(text))
 	if err != nil {
-		return args, stages, nil //nolint:nilerr // see above
+		return args, stages
 	}
-	for _, node := range parsed.AST.Children {
+	for _, line := range parsed.AST.Children {
 		var words []string
-		for n := node.Next; n != nil; n = n.Next {
+		for n := line.Next; n != nil; n = n.Next {
 			words = append(words, n.Value)
 		}
 		switch {
-		case strings.EqualFold(node.Value, "arg"):
+		case strings.EqualFold(line.Value, "arg"):
 			for _, w := range words {
 				name, _, _ := strings.Cut(w, "=")
 				args[name] = true
 			}
-		case strings.EqualFold(node.Value, "from") && len(words) == 3 && strings.EqualFold(words[1], "as"):
+		case strings.EqualFold(line.Value, "from") && len(words) == 3 && strings.EqualFold(words[1], "as"):
 			stages[strings.ToLower(words[2])] = true
 		}
 	}
-	return args, stages, nil
+	return args, stages
 }
 
 // predefined are the arguments that need no ARG: every step gets them, and the image's history does not have them.

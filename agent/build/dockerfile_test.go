@@ -1,6 +1,7 @@
 package build
 
 import (
+	"archive/tar"
 	"bytes"
 	"os"
 	"path/filepath"
@@ -15,19 +16,16 @@ import (
 
 func TestDockerfilesThatAreNone(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	large := filepath.Join(dir, "large")
-	if err := os.WriteFile(large, bytes.Repeat([]byte("# a comment\n"), dockerfileMax/12+1), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for file, want := range map[string]string{dir: "is not a file", large: "larger than 2 MiB", filepath.Join(dir, "x"): "no such file"} {
-		if _, _, err := readDockerfile(file); err == nil || !strings.Contains(err.Error(), want) {
+	source := treeOf(t, tarball(t, file("dir/a", ""), file("large", strings.Repeat("# a comment\n", dockerfileMax/12+1))))
+	for file, want := range map[string]string{"dir": "is not a file", "large": "larger than 2 MiB", "x": "no x in the source"} {
+		service := &api.ServiceSpec{Name: "web", Build: &api.BuildSpec{Dockerfile: file}}
+		if _, err := planBuild(source, service, &Job{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", file, err, want)
 		}
 	}
 	for _, path := range []string{"https://example.com/a.git", "git@example.com:a/b.git", "-x", "ext::sh -c x", "a\x00b", strings.Repeat("x/", 3000)} {
 		service := &api.ServiceSpec{Name: "web", Build: &api.BuildSpec{Path: path}}
-		if _, err := planBuild(dir, service, &Job{}); api.CodeOf(err) != api.CodeInvalid || strings.Contains(err.Error(), dir) {
+		if _, err := planBuild(source, service, &Job{}); api.CodeOf(err) != api.CodeInvalid {
 			t.Errorf("build path %.40q: code %q: %v", path, api.CodeOf(err), err)
 		}
 	}
@@ -53,22 +51,22 @@ func TestDockerfileInLowerCase(t *testing.T) {
 // TestDockerfileOfWindows: PowerShell saves files in UTF-16, which the build engine cannot read, so they are converted.
 func TestDockerfileOfWindows(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	var entries []entry
 	for name, text := range map[string]string{"Dockerfile": "FROM a AS development\r\nARG TOKEN\r\n", ".dockerignore": "secret\r\n"} {
 		wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(wide), 0o400); err != nil {
-			t.Fatal(err)
-		}
+		entries = append(entries, file(name, wide))
 	}
 	job := &Job{}
 	job.Build.Options.Development, job.Build.Options.Args = true, map[string]string{"TOKEN": "x"}
-	p, err := planBuild(dir, &api.ServiceSpec{Name: "web", Build: &api.BuildSpec{}}, job)
+	p, err := planBuild(treeOf(t, tarball(t, entries...)), &api.ServiceSpec{Name: "web", Build: &api.BuildSpec{}}, job)
 	if err != nil || p.target != "development" || p.args["TOKEN"] != "x" {
-		t.Errorf("plan %+v, %v", p, err)
+		t.Fatalf("plan %+v, %v", p, err)
 	}
+	dir := t.TempDir()
+	transfer(t, p.context, dir)
 	if text, err := os.ReadFile(filepath.Join(dir, ".dockerignore")); string(text) != "secret\r\n" {
 		t.Errorf("the engine reads %q in .dockerignore, %v", text, err)
 	}
@@ -80,16 +78,8 @@ func FuzzDockerfile(f *testing.F) {
 	f.Add([]byte("# escape=`\nFROM x AS y `\n\nARG a=\"b c\" d='e'\n"))
 	f.Add([]byte("\xef\xbb\xbf# syntax=x\nFROM --platform=$BUILDPLATFORM a as b\nCOPY <<A <<\"B\" /\nA\nB\nONBUILD ARG x\n"))
 	f.Add([]byte(strings.Repeat("RUN \\\n", 1000) + "ARG"))
-	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, data []byte) {
-		file := filepath.Join(dir, "Dockerfile")
-		if err := os.WriteFile(file, data, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		args, stages, err := readDockerfile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		args, stages := declarations(data)
 		if _, err := parser.Parse(bytes.NewReader(data)); err != nil && len(args)+len(stages) > 0 {
 			t.Errorf("%d arguments and %d stages of what cannot be parsed", len(args), len(stages))
 		}
@@ -110,21 +100,12 @@ func FuzzDockerfile(f *testing.F) {
 
 // FuzzPlan checks that no build path and no Dockerfile path leads outside the source.
 func FuzzPlan(f *testing.F) {
-	parent := f.TempDir()
-	source := filepath.Join(parent, "source")
-	for name, text := range map[string]string{"Dockerfile": "FROM outside", "source/Dockerfile": "FROM a", "source/app/Dockerfile": "FROM b"} {
-		if err := os.MkdirAll(filepath.Dir(filepath.Join(parent, name)), 0o700); err != nil {
-			f.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(parent, name), []byte(text), 0o600); err != nil {
-			f.Fatal(err)
-		}
-	}
+	entries := []entry{file("Dockerfile", "FROM a"), file("app/Dockerfile", "FROM b")}
 	for from, to := range map[string]string{"out": "..", "root": "/", "in": "app", "app/up": "../Dockerfile", "app/out": "../../Dockerfile", "loop": "loop"} {
-		if err := os.Symlink(to, filepath.Join(source, from)); err != nil {
-			f.Fatal(err)
-		}
+		entries = append(entries, link(tar.TypeSymlink, from, to))
 	}
+	unpacked, source := treeOf(f, tarball(f, entries...)), f.TempDir()
+	transfer(f, whole(unpacked), source)
 	for _, path := range []string{".", "app", "in", "out", "root", "loop", "../source", "in/../out", "app/./..//in"} {
 		for _, file := range []string{"Dockerfile", "up", "out", "../Dockerfile", "app/Dockerfile", "/etc/passwd"} {
 			f.Add(path, file)
@@ -132,16 +113,19 @@ func FuzzPlan(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, path, file string) {
 		service := &api.ServiceSpec{Name: "web", Build: &api.BuildSpec{Path: path, Dockerfile: file}}
-		p, err := planBuild(source, service, &Job{})
+		p, err := planBuild(unpacked, service, &Job{})
 		if err != nil {
 			if api.CodeOf(err) != api.CodeInvalid {
 				t.Errorf("code %q: %v", api.CodeOf(err), err)
 			}
 			return
 		}
-		found, err := filepath.EvalSymlinks(filepath.Join(p.context, p.dockerfile))
-		if err != nil || p.context != source && !strings.HasPrefix(p.context, source+"/") || !strings.HasPrefix(found, source+"/") {
-			t.Errorf("path %q, Dockerfile %q lead to %s, %s; %v", path, file, p.context, found, err)
+		// The kernel finds the same files on a disk.
+		context, _ := filepath.EvalSymlinks(filepath.Join(source, path))
+		found, err := filepath.EvalSymlinks(filepath.Join(context, p.dockerfile))
+		if err != nil || !strings.HasPrefix(context+"/", source+"/") || !strings.HasPrefix(found, context+"/") ||
+			p.context.dir != unpacked.root.find(strings.TrimPrefix(context, source)) {
+			t.Errorf("path %q, Dockerfile %q lead to %s, %s; %v", path, file, context, found, err)
 		}
 	})
 }

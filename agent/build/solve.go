@@ -24,11 +24,12 @@ const zstdLevel = "3"
 // solve builds one image and pushes it.
 func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, error) {
 	what := "build of service " + joinNames(p.services)
-	dir, err := fsutil.NewFS(p.context)
+	contextName := job.namespace() + "." + string(p.services[0])
+	key, err := b.contexts.take(contextName)
 	if err != nil {
 		return api.Image{}, fmt.Errorf("%s: %w", what, err)
 	}
-	options, err := solveOptions(job, p, dir)
+	options, err := solveOptions(job, p, contextName+"/"+key)
 	if err != nil {
 		return api.Image{}, fmt.Errorf("%s: %w", what, err)
 	}
@@ -54,6 +55,11 @@ func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, erro
 			err = fmt.Errorf("%w; then: %w", err, gone)
 		}
 		lease.broken = ctx.Err() == nil && engineLost(err)
+	}
+	if err == nil || ctx.Err() == nil && !lease.broken {
+		b.contexts.giveBack(contextName, key)
+	}
+	if err != nil {
 		return api.Image{}, explainGit(failure(ctx, what, err, shown), job)
 	}
 	digest := response.ExporterResponse["containerimage.digest"]
@@ -71,7 +77,7 @@ func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, erro
 	return image, nil
 }
 
-func solveOptions(job *Job, p *plan, dir fsutil.FS) (client.SolveOpt, error) {
+func solveOptions(job *Job, p *plan, contextKey string) (client.SolveOpt, error) {
 	values, err := json.Marshal(secretValues{Values: job.Build.Args,
 		Given: slices.Collect(maps.Keys(job.Build.Options.Args))})
 	if err != nil {
@@ -101,11 +107,10 @@ func solveOptions(job *Job, p *plan, dir fsutil.FS) (client.SolveOpt, error) {
 	return client.SolveOpt{
 		Frontend:      "dockerfile.v0",
 		FrontendAttrs: attrs,
-		LocalMounts:   map[string]fsutil.FS{"context": dir, "dockerfile": dir},
-		// With a stable key the engine requests only files that changed since the last build.
-		SharedKey:    job.namespace() + "/" + string(p.services[0]),
-		SourcePolicy: sourcePolicy(job.App),
-		Session:      []session.Attachable{&logins{all: job.Build.Registries}, secretsprovider.FromMap(secrets)},
+		LocalMounts:   map[string]fsutil.FS{"context": p.context, "dockerfile": p.context},
+		SharedKey:     contextKey,
+		SourcePolicy:  sourcePolicy(job.App),
+		Session:       []session.Attachable{&logins{all: job.Build.Registries}, secretsprovider.FromMap(secrets)},
 		Exports: []client.ExportEntry{{Type: client.ExporterImage, Attrs: map[string]string{
 			"name": name, "push": "true", "oci-mediatypes": "true",
 			"compression": "zstd", "compression-level": zstdLevel,

@@ -1,10 +1,7 @@
 package build
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -15,41 +12,40 @@ import (
 // stripSource removes from an unpacked source what no image may contain, since `COPY . /www` would publish it: the data
 // of a rack, and the .git directory unless the build asks for it. `slipway` does not send them; other clients do. It
 // returns what was removed, as lines for the log.
-func stripSource(dir string, keepGit bool) ([]string, error) {
-	root, err := os.OpenRoot(dir) // a link in the source must not lead the search out of it
-	if err != nil {
-		return nil, fmt.Errorf("search the source: %w", err)
+func stripSource(source *tree, keepGit bool) (removed []string, err error) {
+	if source.isRackData(".") {
+		return nil, api.Errorf(api.CodeInvalid,
+			"the source is the data directory of a rack, with its keys; put the app into a directory of its own")
 	}
-	defer root.Close()
-	var removed []string
-	err = fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	var strip func(prefix string, dir *node)
+	strip = func(prefix string, dir *node) {
+		for _, base := range dir.names() {
+			n, why := dir.children[base], ""
+			switch {
+			case base == ".git" && !keepGit:
+				why = "a repository; to keep it, build with " + api.KeepGitArg + "=1 as build argument"
+			case !n.mode.IsDir():
+				continue
+			case source.isRackData(prefix + base):
+				why = "the data of a rack, with its keys"
+			default:
+				strip(prefix+base+"/", n)
+				continue
+			}
+			removed = append(removed, fmt.Sprintf("left out %s: %s", prefix+base, why))
+			delete(dir.children, base)
 		}
-		why := ""
-		switch {
-		case d.Name() == ".git" && !keepGit:
-			why = "a repository; to keep it, build with " + api.KeepGitArg + "=1 as build argument"
-		case d.IsDir() &&
-			api.IsRackData(func(file string) bool { _, err := root.Lstat(path.Join(name, file)); return err == nil }):
-			why = "the data of a rack, with its keys"
-		default:
-			return nil
-		}
-		removed = append(removed, fmt.Sprintf("left out %s: %s", name, why))
-		if name == "." {
-			return api.Errorf(api.CodeInvalid,
-				"the source is the data directory of a rack, with its keys; put the app into a directory of its own")
-		}
-		if err := root.RemoveAll(name); err != nil || !d.IsDir() {
-			return err
-		}
-		return fs.SkipDir
+	}
+	strip("", source.root)
+	return removed, nil
+}
+
+// isRackData reports whether a directory has the data of a rack.
+func (t *tree) isRackData(name string) bool {
+	return api.IsRackData(func(file string) bool {
+		dir, err := t.root.resolve(path.Join(name, path.Dir(file)))
+		return err == nil && dir.children[path.Base(file)] != nil
 	})
-	if _, told := errors.AsType[*api.Error](err); err != nil && !told {
-		err = fmt.Errorf("search the source: %w", err)
-	}
-	return removed, err
 }
 
 // keepsGit reports whether a build asks for the .git directory of its source.

@@ -1,7 +1,7 @@
 package build
 
 import (
-	"bytes"
+	"archive/tar"
 	"errors"
 	"io/fs"
 	"os"
@@ -13,24 +13,20 @@ import (
 	"slipway/api"
 )
 
-// unpacked returns the source directory of a client that uploads everything in its directory.
-func unpacked(t *testing.T, names ...string) string {
+// unpacked returns the source of a client that uploads everything in its directory.
+func unpacked(t *testing.T, names ...string) *tree {
 	t.Helper()
 	var entries []entry
 	for _, name := range names {
 		entries = append(entries, file(name, "canary"))
 	}
-	dir := t.TempDir()
-	if _, err := unpack(t.Context(), bytes.NewReader(tarball(t, entries...)), dir, unpackLimits{}); err != nil {
-		t.Fatal(err)
-	}
-	return dir
+	return treeOf(t, tarball(t, entries...))
 }
 
-func filesIn(t *testing.T, dir string) []string {
+func filesIn(t *testing.T, source *tree) []string {
 	t.Helper()
 	var names []string
-	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+	err := whole(source).Walk(t.Context(), "/", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			names = append(names, name)
 		}
@@ -62,11 +58,11 @@ func TestNoSourceHoldsARack(t *testing.T) {
 
 func TestWithholdLeavesTheSource(t *testing.T) {
 	t.Parallel()
-	outside := unpacked(t, "machine.pem")
-	dir := unpacked(t, ".git/HEAD", "a")
-	if err := os.Symlink(outside, filepath.Join(dir, "machine")); err != nil {
+	outside := t.TempDir()
+	if err := os.WriteFile(filepath.Join(outside, "machine.pem"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	dir := treeOf(t, tarball(t, file(".git/HEAD", ""), file("a", ""), link(tar.TypeSymlink, "machine", outside)))
 	if removed, err := stripSource(dir, true); err != nil || removed != nil || !slices.Equal(filesIn(t, dir), []string{".git/HEAD", "a", "machine"}) {
 		t.Errorf("%q, %v: %q", removed, err, filesIn(t, dir))
 	}

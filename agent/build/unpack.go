@@ -40,9 +40,9 @@ const (
 
 	pathMax      = 4096 // PATH_MAX
 	componentMax = 255  // NAME_MAX
-	depthMax     = 255  // path components: each operation opens all of them
-	// namesMax limits the memory for the names of directories, in bytes.
-	namesMax = 32 << 20
+	depthMax     = 255  // path components
+	// namesMax limits the memory for names, without their directories, and for the targets of links, in bytes.
+	namesMax = 64 << 20
 	// entryOverhead is how much an entry may add to the stream besides its content, in bytes: its headers and padding,
 	// on average.
 	entryOverhead = 8 << 10
@@ -50,42 +50,37 @@ const (
 	windowMax = 32 << 20
 )
 
-// unpack extracts a tar archive, plain or compressed with gzip or zstd, into dir, which must exist. The archive may be
-// malicious: nothing is written outside dir, only directories, regular files and links are created, and set-user-ID
-// bits and owners are dropped. An archive that exceeds the limits is an error of code exhausted, a broken one of code
-// invalid. After an error dir holds some of the files; the caller removes it. setuid names the first files that have
-// lost such a bit.
-func unpack(ctx context.Context, archive io.Reader, dir string, limits unpackLimits) (setuid []string, err error) {
+// unpack reads a tar archive, plain or compressed with gzip or zstd, into a tree, whose contents are on the disk of
+// dir. The archive may be malicious: the tree has only directories, regular files and links, nothing is behind a link,
+// and set-user-ID bits and owners are dropped. An archive that exceeds the limits is an error of code exhausted, a
+// broken one of code invalid. The caller closes the tree.
+func unpack(ctx context.Context, archive io.Reader, dir string, limits unpackLimits) (*tree, error) {
 	limits = unpackLimits{cmp.Or(limits.Size, sizeDefault), cmp.Or(limits.Entries, entriesDefault),
 		cmp.Or(limits.Ratio, ratioDefault)}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return nil, fmt.Errorf("unpack source: %w", err)
-	}
-	defer root.Close()
 	r, done, err := decompress(ctx, archive, limits)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-
-	u := &unpacker{root: root, limits: limits, dirs: map[string]bool{".": true}}
-	t := tar.NewReader(r)
-	for {
-		h, err := t.Next()
-		if errors.Is(err, io.EOF) {
-			// The checksum of a compressed archive follows the end of the tar.
-			if _, err = io.Copy(io.Discard, r); err == nil {
-				return u.setuid, nil
-			}
-		}
-		if err != nil {
-			return nil, unpackError("read archive", err)
-		}
-		if err := u.entry(h, t); err != nil {
-			return nil, unpackError(fmt.Sprintf("entry %.120q", h.Name), err)
+	contents, err := os.CreateTemp(dir, "")
+	if err == nil {
+		if err = os.Remove(contents.Name()); err != nil {
+			contents.Close()
 		}
 	}
+	if err != nil && isDiskFull(err) {
+		return nil, unpackError("unpack", err)
+	} else if err != nil {
+		return nil, fmt.Errorf("unpack source: %w", err)
+	}
+	u := &unpacker{tree: &tree{contents: contents}, limits: limits, now: time.Now().UnixNano(),
+		out: bufio.NewWriterSize(contents, 256<<10), buffer: make([]byte, 64<<10)}
+	u.root = u.newDir()
+	if err := u.entries(r); err != nil {
+		u.close()
+		return nil, err
+	}
+	return u.tree, nil
 }
 
 func unpackError(what string, err error) error {
@@ -179,14 +174,36 @@ const folderIcon = "Icon\r"
 
 // unpacker is one run of unpack.
 type unpacker struct {
-	root   *os.Root
-	limits unpackLimits
-	// dirs are the directories known to be real ones, not links.
-	dirs    map[string]bool
-	names   int // bytes of the names in dirs
-	entries int
-	size    api.Bytes
-	setuid  []string
+	*tree
+	limits  unpackLimits
+	now     int64         // the time of directories
+	out     *bufio.Writer // of the contents
+	buffer  []byte
+	names   int // bytes
+	counted int
+}
+
+func (u *unpacker) entries(plain io.Reader) error {
+	for t := tar.NewReader(plain); ; {
+		h, err := t.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return unpackError("read archive", err)
+		}
+		if err := u.entry(h, t); err != nil {
+			return unpackError(fmt.Sprintf("entry %.120q", h.Name), err)
+		}
+	}
+	// The checksum of a compressed archive follows the end of the tar.
+	if _, err := io.Copy(io.Discard, plain); err != nil {
+		return unpackError("read archive", err)
+	}
+	if err := u.out.Flush(); err != nil {
+		return unpackError("unpack", err)
+	}
+	return nil
 }
 
 // setuidNamed is how many of the files that have lost a set-user-ID bit are named.
@@ -194,7 +211,7 @@ const setuidNamed = 5
 
 // count counts an entry, or a directory that was created for one.
 func (u *unpacker) count() error {
-	if u.entries++; u.entries > u.limits.Entries {
+	if u.counted++; u.counted > u.limits.Entries {
 		return api.Errorf(api.CodeExhausted,
 			"the archive has more than %d entries; leave out what the build does not need with .dockerignore", u.limits.Entries)
 	}
@@ -215,24 +232,30 @@ func (u *unpacker) entry(h *tar.Header, content io.Reader) error {
 	if name == "." {
 		return nil
 	}
-	if err := u.makeDir(path.Dir(name)); err != nil {
+	dir, err := u.makeDir(path.Dir(name))
+	if err != nil {
 		return err
 	}
+	var n *node
 	switch h.Typeflag {
 	case tar.TypeDir:
-		if err := u.makeDir(name); err != nil {
-			return err
+		if dir, err = u.makeDir(name); err == nil {
+			dir.mode = fs.ModeDir | fs.FileMode(h.Mode)&0o777 | 0o700
 		}
-		return u.root.Chmod(name, fs.FileMode(h.Mode)&0o777|0o700)
+		return err
 	case tar.TypeReg, tar.TypeGNUSparse:
-		return u.file(name, h, content)
+		n, err = u.file(name, h, content)
 	case tar.TypeSymlink:
-		return u.symlink(name, h.Linkname)
+		n, err = symlink(h)
 	case tar.TypeLink:
-		return u.hardLink(name, h.Linkname)
+		n, err = u.hardLink(name, h.Linkname)
 	default:
-		return errors.New("is neither a file, a directory nor a link; leave devices and pipes out of the source")
+		err = errors.New("is neither a file, a directory nor a link; leave devices and pipes out of the source")
 	}
+	if err != nil {
+		return err
+	}
+	return u.put(dir, path.Base(name), n)
 }
 
 // cleanName checks a name in the archive and returns it without "./" and trailing slashes.
@@ -261,34 +284,29 @@ func cleanName(name string) (string, error) {
 	return path.Clean(name), nil
 }
 
-// makeDir creates a directory and its parents. It refuses a link in the path: a valid archive has nothing behind one.
-func (u *unpacker) makeDir(dir string) error {
-	if u.dirs[dir] {
-		return nil
+func (u *unpacker) newDir() *node { return &node{mode: fs.ModeDir | 0o755, modTime: u.now} }
+
+// makeDir returns a directory, which it creates with its parents. It refuses a link in the path: a valid archive has
+// nothing behind one.
+func (u *unpacker) makeDir(name string) (*node, error) {
+	dir, end := u.root, -1
+	if name == "." {
+		return dir, nil
 	}
-	if err := u.makeDir(path.Dir(dir)); err != nil {
-		return err
-	}
-	if u.names += len(dir); u.names > namesMax {
-		return api.Errorf(api.CodeExhausted, "the names of the archive's directories have more than %s", api.Bytes(namesMax))
-	}
-	err := u.root.Mkdir(dir, 0o755)
-	if err == nil {
-		err = u.count()
-	}
-	if errors.Is(err, fs.ErrExist) {
-		info, err := u.root.Lstat(dir)
-		if err != nil {
-			return err
+	for part := range strings.SplitSeq(name, "/") {
+		end += 1 + len(part)
+		next := dir.children[part]
+		if next == nil {
+			next = u.newDir()
+			if err := cmp.Or(u.count(), u.put(dir, part, next)); err != nil {
+				return nil, err
+			}
 		}
-		if !info.IsDir() {
-			return fmt.Errorf("%q is not a directory but a %s", dir, kind(info.Mode()))
+		if dir = next; !dir.mode.IsDir() {
+			return nil, fmt.Errorf("%q is not a directory but a %s", name[:end], kind(dir.mode))
 		}
-	} else if err != nil {
-		return err
 	}
-	u.dirs[dir] = true
-	return nil
+	return dir, nil
 }
 
 func kind(m fs.FileMode) string {
@@ -298,99 +316,72 @@ func kind(m fs.FileMode) string {
 	return "file"
 }
 
-// removeExisting removes what an earlier entry created at name.
-func (u *unpacker) removeExisting(name string) error {
-	info, err := u.root.Lstat(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if info.IsDir() {
+// put gives a node a name in a directory. It replaces what an earlier entry has put there.
+func (u *unpacker) put(dir *node, base string, n *node) error {
+	if earlier := dir.children[base]; earlier != nil && earlier.mode.IsDir() {
 		return errors.New("is a directory and something else as well")
 	}
-	return u.root.Remove(name)
+	if u.names += len(base) + len(n.target); u.names > namesMax {
+		return api.Errorf(api.CodeExhausted, "the names in the archive have more than %s", api.Bytes(namesMax))
+	}
+	if dir.children == nil {
+		dir.children = map[string]*node{}
+	}
+	dir.children[strings.Clone(base)] = n // not a part of the header, which may be large
+	return nil
 }
 
-func (u *unpacker) file(name string, h *tar.Header, content io.Reader) error {
+func (u *unpacker) file(name string, h *tar.Header, content io.Reader) (*node, error) {
 	// The header's size includes the holes of a sparse file, so the limit is checked before anything is written.
-	if h.Size < 0 || api.Bytes(h.Size) > u.limits.Size-u.size {
-		return api.Errorf(api.CodeExhausted,
+	if h.Size < 0 || h.Size > int64(u.limits.Size)-u.end {
+		return nil, api.Errorf(api.CodeExhausted,
 			"the source unpacks to more than %s; leave out what the build does not need with .dockerignore", u.limits.Size)
 	}
-	u.size += api.Bytes(h.Size)
 	if h.Mode&0o6000 != 0 && len(u.setuid) < setuidNamed {
 		u.setuid = append(u.setuid, name)
 	}
-	if err := u.removeExisting(name); err != nil {
-		return err
-	}
-	f, err := u.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fs.FileMode(h.Mode)&0o777|0o400)
-	if err != nil {
-		return err
-	}
 	sum := crc32.New(castagnoli)
-	if _, err := io.Copy(io.MultiWriter(f, sum), content); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Chmod(fs.FileMode(h.Mode)&0o777 | 0o400); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Close(); err != nil {
-		return err
+	size, err := io.CopyBuffer(io.MultiWriter(u.out, sum), content, u.buffer)
+	if err != nil {
+		return nil, err
 	}
 	// The engine treats a file with the same size and time as unchanged. So that it notices an edit that keeps both,
 	// the nanoseconds, which no image stores, depend on the content.
 	when := time.Unix(h.ModTime.Unix(), int64(sum.Sum32())%int64(time.Second))
-	return u.root.Chtimes(name, when, when)
+	n := &node{mode: fs.FileMode(h.Mode)&0o777 | 0o400, modTime: when.UnixNano(), offset: u.end, size: size}
+	u.end += size
+	return n, nil
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func (u *unpacker) symlink(name, target string) error {
-	if target == "" || len(target) > pathMax || strings.ContainsRune(target, 0) {
-		return errors.New("links to an impossible name")
+// symlink accepts any target: a build sees it inside its own file system.
+func symlink(h *tar.Header) (*node, error) {
+	if h.Linkname == "" || len(h.Linkname) >= pathMax || strings.ContainsRune(h.Linkname, 0) {
+		return nil, errors.New("links to an impossible name")
 	}
-	if err := u.removeExisting(name); err != nil {
-		return err
-	}
-	// The target does not matter: nothing here follows it, and a build sees it inside its own file system.
-	return u.root.Symlink(target, name)
+	return &node{mode: fs.ModeSymlink | 0o777, modTime: h.ModTime.Truncate(time.Second).UnixNano(),
+		size: int64(len(h.Linkname)), target: strings.Clone(h.Linkname)}, nil
 }
 
-func (u *unpacker) hardLink(name, target string) error {
+func (u *unpacker) hardLink(name, target string) (*node, error) {
 	target, err := cleanName(target)
 	if err != nil {
-		return fmt.Errorf("hard link target: %w", err)
+		return nil, fmt.Errorf("hard link target: %w", err)
 	}
-	if target == name {
-		return errors.New("is a hard link to itself")
+	switch dir, n := u.root.find(path.Dir(target)), u.root.find(target); {
+	case target == name:
+		return nil, errors.New("is a hard link to itself")
+	case dir == nil || !dir.mode.IsDir():
+		return nil, fmt.Errorf("hard link target: %q is not a directory of the archive", path.Dir(target))
+	case n == nil:
+		return nil, fmt.Errorf("hard link target %q: %w", target, syscall.ENOENT)
+	case !n.mode.IsRegular():
+		return nil, errors.New("is a hard link to something that is not a file")
+	default:
+		n.linked = true
+		return n, nil
 	}
-	if err := u.realDir(path.Dir(target)); err != nil {
-		return fmt.Errorf("hard link target: %w", err)
-	}
-	info, err := u.root.Lstat(target)
-	if err != nil {
-		return fmt.Errorf("hard link target: %w", err)
-	}
-	if !info.Mode().IsRegular() {
-		return errors.New("is a hard link to something that is not a file")
-	}
-	if err := u.removeExisting(name); err != nil {
-		return err
-	}
-	return u.root.Link(target, name)
-}
-
-// realDir refuses a directory that the archive did not create as one.
-func (u *unpacker) realDir(dir string) error {
-	if !u.dirs[dir] {
-		return fmt.Errorf("%q is not a directory of the archive", dir)
-	}
-	return nil
 }
 
 // diskFull is the error message for a full disk. By then the cache has been pruned as far as possible.

@@ -76,11 +76,12 @@ func TestUnpackSoundArchives(t *testing.T) {
 	for name, data := range map[string][]byte{"tar": plain, "gzip": packed(t, packGzip, plain), "zstd": packed(t, packZstd, plain)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			setuid, err := unpack(t.Context(), bytes.NewReader(data), dir, unpackLimits{})
-			if err != nil || !slices.Equal(setuid, []string{"bin/run"}) {
-				t.Fatalf("files that lost a bit: %q, %v", setuid, err)
+			source := treeOf(t, data)
+			if !slices.Equal(source.setuid, []string{"bin/run"}) {
+				t.Fatalf("files that lost a bit: %q", source.setuid)
 			}
+			dir := t.TempDir()
+			transfer(t, whole(source), dir)
 			info, err := os.Stat(filepath.Join(dir, "a/twin"))
 			if err != nil || info.Mode() != 0o755 || !info.ModTime().Truncate(time.Second).Equal(when) {
 				t.Errorf("a/twin: %v, %v; want rwxr-xr-x and the archive's time", info, err)
@@ -102,13 +103,9 @@ func TestUnpackSoundArchives(t *testing.T) {
 // Such files are left out, and the rest of the archive is unpacked.
 func TestUnpackLeavesOutIconsOfMacFolders(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
 	data := tarball(t, file("Icon\r", ""), file("img/Icon\r", ""), file("img/._Icon\r", "x"), file("img/a.png", "x"))
-	if _, err := unpack(t.Context(), bytes.NewReader(data), dir, unpackLimits{}); err != nil {
-		t.Fatal(err)
-	}
-	if left, err := os.ReadDir(filepath.Join(dir, "img")); err != nil || len(left) != 1 || left[0].Name() != "a.png" {
-		t.Errorf("img holds %v, %v", left, err)
+	if left := filesIn(t, treeOf(t, data)); !slices.Equal(left, []string{"img/a.png"}) {
+		t.Errorf("the source holds %q", left)
 	}
 }
 
@@ -151,11 +148,7 @@ func TestUnpackRefusesHostileArchives(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			parent := t.TempDir()
-			dir := filepath.Join(parent, "in")
-			if err := os.Mkdir(dir, 0o700); err != nil {
-				t.Fatal(err)
-			}
+			dir := t.TempDir()
 			code := c.code
 			if code == "" {
 				code = api.CodeInvalid
@@ -164,8 +157,8 @@ func TestUnpackRefusesHostileArchives(t *testing.T) {
 			if api.CodeOf(err) != code || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("code %q, want %q with %q: %v", api.CodeOf(err), code, c.want, err)
 			}
-			if left, err := os.ReadDir(parent); err != nil || len(left) != 1 {
-				t.Errorf("something was written outside: %v, %v", left, err)
+			if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
+				t.Errorf("something is left: %v, %v", left, err)
 			}
 		})
 	}
@@ -290,7 +283,7 @@ func TestUnpackBoundsWhatItCannotCount(t *testing.T) {
 		limits  unpackLimits
 		want    string
 	}{
-		"directories": {&headers{}, unpackLimits{}, "names of the archive's directories"},
+		"directories": {&headers{}, unpackLimits{}, "names in the archive"},
 		"entries":     {&headers{}, unpackLimits{Entries: 5000}, "more than 5000 entries"},
 		"headers":     {globalHeaders(), unpackLimits{Size: api.MiB, Entries: 1000}, "when it is decompressed"},
 	} {
@@ -341,10 +334,7 @@ func TestUnpackTellsContentByTime(t *testing.T) {
 	seen := map[time.Time]string{}
 	for _, text := range []string{"one", "two", "eno"} {
 		dir := t.TempDir()
-		data := tarball(t, entry{tar.Header{Name: "f", ModTime: when}, text})
-		if _, err := unpack(t.Context(), bytes.NewReader(data), dir, unpackLimits{}); err != nil {
-			t.Fatal(err)
-		}
+		transfer(t, whole(treeOf(t, tarball(t, entry{tar.Header{Name: "f", ModTime: when}, text}))), dir)
 		info, err := os.Stat(filepath.Join(dir, "f"))
 		if err != nil {
 			t.Fatal(err)
@@ -411,8 +401,11 @@ func FuzzUnpack(f *testing.F) {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		_, err := unpack(t.Context(), bytes.NewReader(data), dir, limits)
-		if err != nil && api.CodeOf(err) != api.CodeInvalid && api.CodeOf(err) != api.CodeExhausted {
+		source, err := unpack(t.Context(), bytes.NewReader(data), dir, limits)
+		if err == nil {
+			defer source.close()
+			transfer(t, whole(source), dir)
+		} else if api.CodeOf(err) != api.CodeInvalid && api.CodeOf(err) != api.CodeExhausted {
 			t.Errorf("code %q: %v", api.CodeOf(err), err)
 		}
 		if left, err := os.ReadDir(parent); err != nil || len(left) != 1 {
