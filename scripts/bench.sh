@@ -12,6 +12,7 @@ part 1-image SLIPWAY_BENCH_IMAGE ./e2e/cluster TestBenchImage
 part 1-floating SLIPWAY_BENCH_FLOATING ./e2e/cluster TestBenchFloating
 part 1-scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
 part 1-tasks SLIPWAY_BENCH_TASKS ./e2e/rack TestBenchTasks
+part 1-source SLIPWAY_BENCH_SOURCE ./e2e/rack TestBenchSource
 part 1-develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
 part 1-push SLIPWAY_BENCH_PUSH ./e2e/real TestBenchPush
 part 3-repositories SLIPWAY_BENCH_REPOSITORIES ./server/git

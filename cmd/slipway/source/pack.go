@@ -16,9 +16,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
 
@@ -56,6 +56,8 @@ type packed struct {
 	digest string // "sha256:…" of the compressed archive
 	files  int
 	size   int64 // sum of the file sizes
+	// compressed is the size of the archive.
+	compressed int64
 	// secrets are files that look secret, and are probably not meant to be in an image.
 	secrets []string
 	setuid  []string // files that lose their set-user-ID or set-group-ID bit
@@ -194,18 +196,10 @@ func (s *source) reader(ctx context.Context, p packed) io.ReadCloser {
 	return r
 }
 
-// pack writes the archive and returns what is in it, without the digest. Files are streamed, so memory use does not
-// depend on their size.
-func (s *source) pack(ctx context.Context, w io.Writer) (p packed, err error) {
-	// With one goroutine and a fixed level, the same content gives the same bytes. The next level takes twice the time
-	// to save another 7% (measured with the sources of Go).
-	z, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
-	if err != nil {
-		return p, fmt.Errorf("pack: %w", err)
-	}
-	t := tar.NewWriter(z)
+// walk calls see with each entry that is sent, in the order of their names.
+func (s *source) walk(ctx context.Context, see func(entry) error) error {
 	dirs := map[string][]patternmatcher.MatchInfo{}
-	err = filepath.WalkDir(s.dir, func(file string, d fs.DirEntry, err error) error {
+	return filepath.WalkDir(s.dir, func(file string, d fs.DirEntry, err error) error {
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -221,27 +215,8 @@ func (s *source) pack(ctx context.Context, w io.Writer) (p packed, err error) {
 		if skip || err != nil {
 			return err
 		}
-		h, err := addFile(t, file, rel, d, s.modes)
-		if err != nil || h.Typeflag != tar.TypeReg {
-			return err
-		}
-		p.files++
-		p.size += h.Size
-		if looksSecret(file, rel) && !s.includesByName(rel) && !s.onlyConfig(rel) {
-			p.secrets = append(p.secrets, rel)
-		}
-		if info, err := d.Info(); err == nil && info.Mode()&(fs.ModeSetuid|fs.ModeSetgid) != 0 {
-			p.setuid = append(p.setuid, rel)
-		}
-		return nil
+		return see(entry{d, file, rel})
 	})
-	if err == nil {
-		err = errors.Join(t.Close(), z.Close())
-	}
-	if err != nil {
-		return p, fmt.Errorf("pack %s: %w", s.dir, err)
-	}
-	return p, nil
 }
 
 // skips reports whether a path is left out. With fs.SkipDir, everything below it is left out too. dirs holds the match
@@ -314,17 +289,17 @@ func (s *source) keepsBelow(dir string) bool {
 
 // AddFile adds one file, link or directory, and returns its header. Sockets, pipes and devices are left out.
 func AddFile(t *tar.Writer, file, name string, d fs.DirEntry) (tar.Header, error) {
-	if hasModes {
-		return addFile(t, file, name, d, nil)
-	}
-	return addFile(t, file, name, d, &modes{})
-}
-
-func addFile(t *tar.Writer, file, name string, d fs.DirEntry, m *modes) (h tar.Header, err error) {
 	info, err := d.Info()
 	if err != nil {
-		return h, err
+		return tar.Header{}, err
 	}
+	if hasModes {
+		return addFile(t, file, name, info, nil)
+	}
+	return addFile(t, file, name, info, &modes{})
+}
+
+func addFile(t *tar.Writer, file, name string, info fs.FileInfo, m *modes) (h tar.Header, err error) {
 	// The owner of a file is left out, because it says nothing about the file. The modification time matters: make,
 	// cargo and browser caches use it when the file is in the image.
 	h = tar.Header{Name: name, Mode: int64(m.perm(file, name, info.Mode())), ModTime: info.ModTime().Truncate(time.Second)}
@@ -353,7 +328,8 @@ func addFile(t *tar.Writer, file, name string, d fs.DirEntry, m *modes) (h tar.H
 
 // copyFile copies exactly size bytes.
 func copyFile(t io.Writer, path string, size int64) error {
-	f, err := os.Open(path)
+	// Go would set this flag and clear it again, with four system calls for each file.
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return err
 	}

@@ -172,13 +172,30 @@ func Send(
 		if has, err := rack.HasSource(ctx, app, digest); err != nil || has {
 			return "unchanged", err
 		}
-		r := src.reader(ctx, p)
-		defer r.Close()
 		// The files may have changed since they were packed, so use the digest of the upload.
-		digest, err = rack.UploadSource(ctx, app, r)
+		var kept api.Bytes
+		if digest, kept, err = src.upload(ctx, rack, app, p); kept > 0 {
+			return fmt.Sprintf("the rack had %d%% of it", min(100*int64(kept)/p.compressed, 99)), err
+		}
 		return "", err
 	})
 	return digest, err
+}
+
+// upload sends what the rack does not have of a source, or else all of it. kept is how much was left out.
+func (s *source) upload(
+	ctx context.Context, rack *client.Client, app api.AppName, p packed,
+) (digest string, kept api.Bytes, err error) {
+	changes := s.reader(ctx, p)
+	digest, kept, err = rack.UploadChanges(ctx, app, changes)
+	changes.Close()
+	if code := api.CodeOf(err); code != api.CodeNotFound && code != api.CodeConflict {
+		return digest, kept, err
+	}
+	all := s.reader(ctx, p)
+	defer all.Close()
+	digest, err = rack.UploadSource(ctx, app, all)
+	return digest, 0, err
 }
 
 // gitTimeout is how long git may take to describe a directory.

@@ -1,0 +1,198 @@
+package source
+
+import (
+	"archive/tar"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"runtime"
+	"slices"
+
+	"github.com/klauspost/compress/zstd"
+	"golang.org/x/sync/errgroup"
+)
+
+// An archive is one tar, compressed as many frames of zstd. Where a frame ends depends only on the files near it, so an
+// edit changes few frames, and the rack has the others already. It also lets several cores read and compress.
+const (
+	// batchFiles is how many files a batch has on average. A batch begins a frame, and one goroutine packs it.
+	batchFiles = 256
+	// A file of aloneMin bytes has frames of its own. A frame has at most frameMax bytes before it is compressed.
+	aloneMin, frameMax = 128 << 10, 1 << 20
+	batchesMax         = 8 // at a time
+)
+
+// entry is a file, a link or a directory that is sent.
+type entry struct {
+	fs.DirEntry
+	file, rel string
+}
+
+// batch is a part of an archive.
+type batch struct {
+	entries []entry
+	last    bool
+	frames  chan []byte // closed after the last
+	packed  packed      // complete when frames is closed
+}
+
+// pack writes the archive and returns what is in it, without the digest. The same files give the same bytes. They are
+// streamed, so memory use does not depend on their size.
+func (s *source) pack(ctx context.Context, w io.Writer) (p packed, err error) {
+	workers := min(runtime.GOMAXPROCS(0), batchesMax)
+	// The next level takes twice the time to save another 7% (measured with the sources of Go).
+	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(workers), zstd.WithEncoderLevel(zstd.SpeedFastest),
+		zstd.WithWindowSize(frameMax))
+	if err != nil {
+		return p, fmt.Errorf("pack: %w", err)
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	batches := make(chan *batch, workers)
+	group.Go(func() error {
+		defer close(batches)
+		return s.eachBatch(ctx, func(b *batch) error {
+			group.Go(func() error { return b.pack(ctx, z, s.modes) })
+			return send(ctx, batches, b)
+		})
+	})
+	group.Go(func() error {
+		for b := range batches {
+			if err := b.writeTo(w, &p); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err := group.Wait(); err != nil {
+		return p, fmt.Errorf("pack %s: %w", s.dir, err)
+	}
+	p.secrets = slices.DeleteFunc(p.secrets, func(rel string) bool { return s.includesByName(rel) || s.onlyConfig(rel) })
+	return p, nil
+}
+
+func send[T any](ctx context.Context, to chan<- T, v T) error {
+	select {
+	case to <- v:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// eachBatch divides the source into batches. The name of an entry alone decides whether it ends one.
+func (s *source) eachBatch(ctx context.Context, see func(*batch) error) error {
+	var entries []entry
+	end := func(last bool) error {
+		b := &batch{entries: entries, last: last, frames: make(chan []byte, 2)}
+		entries = nil
+		return see(b)
+	}
+	err := s.walk(ctx, func(e entry) error {
+		if entries = append(entries, e); crc32.ChecksumIEEE([]byte(e.rel))%batchFiles != 0 {
+			return nil
+		}
+		return end(false)
+	})
+	if err != nil {
+		return err
+	}
+	return end(true)
+}
+
+// pack reads the entries of a batch, and delivers their frames.
+func (b *batch) pack(ctx context.Context, z *zstd.Encoder, m *modes) error {
+	defer close(b.frames)
+	out := &frameWriter{deliver: func(plain []byte) error {
+		return send(ctx, b.frames, z.EncodeAll(plain, make([]byte, 0, len(plain)/3)))
+	}}
+	t := tar.NewWriter(out)
+	for _, e := range b.entries {
+		if err := b.add(t, out, e, m); err != nil {
+			return err
+		}
+	}
+	if b.last {
+		if err := t.Close(); err != nil {
+			return err
+		}
+	}
+	return out.endFrame()
+}
+
+func (b *batch) add(t *tar.Writer, out *frameWriter, e entry, m *modes) error {
+	info, err := e.Info()
+	if err != nil {
+		return err
+	}
+	alone := info.Mode().IsRegular() && info.Size() >= aloneMin
+	if alone {
+		if err := out.endFrame(); err != nil {
+			return err
+		}
+	}
+	h, err := addFile(t, e.file, e.rel, info, m)
+	if err == nil {
+		err = t.Flush()
+	}
+	if err != nil || h.Typeflag != tar.TypeReg {
+		return err
+	}
+	b.packed.files++
+	b.packed.size += h.Size
+	if looksSecret(e.file, e.rel) {
+		b.packed.secrets = append(b.packed.secrets, e.rel)
+	}
+	if info.Mode()&(fs.ModeSetuid|fs.ModeSetgid) != 0 {
+		b.packed.setuid = append(b.packed.setuid, e.rel)
+	}
+	if alone {
+		return out.endFrame()
+	}
+	return nil
+}
+
+// writeTo writes the frames of a batch, and adds what it has to a sum.
+func (b *batch) writeTo(w io.Writer, sum *packed) error {
+	for frame := range b.frames {
+		if _, err := w.Write(frame); err != nil {
+			return err
+		}
+		sum.compressed += int64(len(frame))
+	}
+	sum.files += b.packed.files
+	sum.size += b.packed.size
+	sum.secrets = append(sum.secrets, b.packed.secrets...)
+	sum.setuid = append(sum.setuid, b.packed.setuid...)
+	return nil
+}
+
+// frameWriter collects the content of frames.
+type frameWriter struct {
+	plain   []byte
+	deliver func(plain []byte) error
+}
+
+// Write implements io.Writer.
+func (f *frameWriter) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		n := min(len(rest), frameMax-len(f.plain))
+		if f.plain, rest = append(f.plain, rest[:n]...), rest[n:]; len(f.plain) < frameMax {
+			break
+		}
+		if err := f.endFrame(); err != nil {
+			return 0, err
+		}
+	}
+	return len(p), nil
+}
+
+func (f *frameWriter) endFrame() error {
+	if len(f.plain) == 0 {
+		return nil
+	}
+	plain := f.plain
+	f.plain = plain[:0]
+	return f.deliver(plain)
+}
