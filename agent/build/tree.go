@@ -140,7 +140,11 @@ func (w walker) walk(ctx context.Context, name string, n *node) error {
 	prefix := ""
 	if name != "." {
 		prefix = name + "/"
-		if err := w.visit(name, &fsutil.DirEntryInfo{Stat: w.stat(name, n)}, nil); err != nil || !n.mode.IsDir() {
+		err := w.visit(name, &fsutil.DirEntryInfo{Stat: w.stat(name, n)}, nil)
+		if errors.Is(err, syscall.ENOTDIR) { // how fsutil says that "file/*" matches nothing
+			return fs.SkipDir
+		}
+		if err != nil || !n.mode.IsDir() {
 			return err
 		}
 	}
