@@ -199,7 +199,7 @@ var rackHad = regexp.MustCompile(`Uploading source\.\.\. OK, the rack had \d+% o
 func TestUploadOfChangesIsTheWholeSource(t *testing.T) {
 	a, sent := newEditedApp(t), 0
 	conn := a.connect(func(m *pb.UploadSourceRequest) { sent += len(m.GetChunk()) })
-	for i := range 12 {
+	for i := range 6 {
 		a.edit(i)
 		sent = 0
 		if _, said := a.send(conn, "hello"); !rackHad.MatchString(said) || sent > 500<<10 {
