@@ -17,6 +17,10 @@ import (
 	"slipway/runtime"
 )
 
+// crunMinor is the oldest crun 1.x that has passed the test suite. 1.8 has not: it cannot run hooks of CDI, and orphans
+// of an exec outlive its time limit.
+const crunMinor = 27
+
 // ChooseRuntime returns Config.Runtime for a wish: "runc", "crun", the path of a crun, or "auto". That is crun if it is
 // installed and works on this machine, because it needs much less time for a start. Otherwise it is runc.
 func ChooseRuntime(ctx context.Context, wish string) (string, error) {
@@ -33,7 +37,8 @@ func chooseRuntime(ctx context.Context, wish, cgroups string) (string, error) {
 	}
 	path, err := findCrun(ctx, wish, cgroups)
 	if err != nil {
-		return "", api.Errorf(api.CodeInvalid, "runtime %q: %w; choose auto, runc, or a crun from 1.8 on", wish, err)
+		return "", api.Errorf(api.CodeInvalid, "runtime %q: %w; choose auto, runc, or a crun from 1.%d on",
+			wish, err, crunMinor)
 	}
 	return path, nil
 }
@@ -54,7 +59,7 @@ func findCrun(ctx context.Context, name, cgroups string) (string, error) {
 	}
 	both, _ := os.ReadFile(filepath.Join(cgroups, "unified/cgroup.controllers")) // only in a hybrid layout
 	switch both = bytes.TrimSpace(both); {
-	case major < 1 || major == 1 && minor < 8:
+	case major < 1 || major == 1 && minor < crunMinor:
 		return "", fmt.Errorf("version %d.%d is too old", major, minor)
 	case !bytes.Contains(out, []byte("+SECCOMP")): // it would ignore the profile
 		return "", fmt.Errorf("%s was built without seccomp", path)

@@ -74,14 +74,14 @@ func TestEachKeepsItsRuntime(t *testing.T) {
 }
 
 func TestChooseRuntime(t *testing.T) {
-	const good = "crun version 1.8.1\n+SYSTEMD +CAP +SECCOMP +YAJL"
+	const good = "crun version 1.27.1\n+SYSTEMD +CAP +SECCOMP +YAJL"
 	for name, c := range map[string]struct{ says, controllers, refusal string }{
 		"good":            {says: good},
-		"newer":           {says: "crun version 1.27\n+SECCOMP"},
+		"newer":           {says: "crun version 2.0\n+SECCOMP"},
 		"missing":         {refusal: "not found"},
-		"old":             {says: "crun version 0.17\n+SECCOMP", refusal: "0.17 is too old"},
+		"old":             {says: "crun version 1.8.1\n+SECCOMP", refusal: "1.8 is too old"},
 		"another program": {says: "runc version 1.1.5", refusal: "is not crun"},
-		"without seccomp": {says: "crun version 1.21\n+CAP", refusal: "without seccomp"},
+		"without seccomp": {says: "crun version 1.27\n+CAP", refusal: "without seccomp"},
 		"hybrid":          {says: good, controllers: "hugetlb", refusal: "both cgroup v1 and v2 (hugetlb)"},
 	} {
 		t.Run(name, func(t *testing.T) {

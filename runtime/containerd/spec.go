@@ -54,7 +54,7 @@ func (e *Engine) options(s *runtime.Spec, info runtime.ImageInfo) ([]oci.SpecOpt
 		c.Args = append([]string{initPath, "--"}, c.Args...)
 	}
 	opts := []oci.SpecOpts{
-		checkRootFS(c.WorkDir), oci.WithoutRunMount, ownOOMScore, oldestVersion,
+		checkRootFS(c.WorkDir), oci.WithoutRunMount, ownOOMScore,
 		oci.WithEnv(c.Env), oci.WithProcessArgs(c.Args...), oci.WithProcessCwd(c.WorkDir), terminal(s),
 		oci.WithCgroup("/" + e.cfg.Cgroup + "/" + string(s.ID)),
 		oci.WithCapabilities(capabilitiesOf(s)), limits(s.Limits), network(&s.Network), ownCgroups(isUnified(cgroupRoot)),
@@ -97,13 +97,6 @@ func nativeCalls(_ context.Context, _ oci.Client, _ *containers.Container, o *oc
 // protect.
 func ownOOMScore(_ context.Context, _ oci.Client, _ *containers.Container, o *oci.Spec) error {
 	o.Process.OOMScoreAdj = new(runtime.OOMScore)
-	return nil
-}
-
-// oldestVersion names the version of the OCI specification that has all that a spec here uses, and that runc 1.1
-// implements. The crun of Debian 12 refuses the version that containerd's library names.
-func oldestVersion(_ context.Context, _ oci.Client, _ *containers.Container, o *oci.Spec) error {
-	o.Version = "1.0.2"
 	return nil
 }
 
