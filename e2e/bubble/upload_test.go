@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ func TestLargeSourceTakesNoMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes hundreds of megabytes")
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the bound includes garbage, so GOGC must not count
 	const size, bound = 200 * api.MiB, 64 * api.MiB
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		c := newConvox(r)

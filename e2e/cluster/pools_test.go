@@ -96,6 +96,7 @@ func (c *cloud) state() (int, error) {
 // TestAPoolGrows: a pool gets a machine when a deployment does not fit, and gives it back when the deployment is gone.
 // An app that uses the new machine meanwhile answers all the time.
 func TestAPoolGrows(t *testing.T) {
+	t.Parallel()
 	c := &cloud{uses: map[string]*rig.Part{}}
 	var path string
 	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Spares: 2, Flags: []string{"--debug"},

@@ -152,6 +152,7 @@ func (r *rack) follow(awaited string) (typed []string) {
 // TestADatabaseComesBackAfterItsNodeIsLost: the commands of `slipway status` bring it back under its name, with all
 // that its archive has, and the app never sees an empty one. Restores that fail before change nothing.
 func TestADatabaseComesBackAfterItsNodeIsLost(t *testing.T) {
+	t.Parallel()
 	r := start(t, "", 3, 3)
 	r.BaseImages("postgres")
 	r.Must("deploy", r.source(numberedRows+files), "-a", ledgerApp)

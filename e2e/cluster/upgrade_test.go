@@ -27,7 +27,7 @@ func buildNext(t *testing.T) (dir string) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	err := programs.Build(dir, "-tags", "slipway_next", "-ldflags", "-X main.version="+nextVersion, "slipway/cmd/slipwayd", "slipway/cmd/sliplog")
+	err := programs.Build(dir, "-tags", "slipway_next", "-ldflags", "-s -X main.version="+nextVersion, "slipway/cmd/slipwayd", "slipway/cmd/sliplog")
 	if err != nil {
 		t.Fatal(err)
 	}

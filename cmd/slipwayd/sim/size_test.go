@@ -1,4 +1,4 @@
-package server
+package sim
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/codec"
 	"slipway/raftstore/state"
+	"slipway/server"
 	"slipway/server/steps"
 )
 
@@ -70,7 +71,7 @@ func (c *largeRack) agents() {
 }
 
 // lead lets the leader decide until nothing is left to do, and checks the size of every command.
-func (c *largeRack) lead(d *Decider) {
+func (c *largeRack) lead(d *server.Decider) {
 	for range 60 {
 		c.now = c.now.Add(10 * time.Second)
 		beats := map[api.NodeID]time.Time{}
@@ -126,7 +127,7 @@ func TestNoDecisionIsTooLargeForTheLog(t *testing.T) {
 			copies := 7000 + rng.IntN(3000)
 			c.release("large", 1, copies)
 			c.release("small", 1, 1+rng.IntN(9))
-			d := &Decider{}
+			d := &server.Decider{}
 			c.lead(d)
 			for i := range 2000 + rng.IntN(1000) {
 				c.apply(state.CreateProcess{Process: api.Process{ID: api.ProcessID(fmt.Sprint("waits", i)), App: "small", Service: "web", Kind: api.KindRun, Release: "R1small", Ask: api.Amount{CPU: 1 << 30}}})
