@@ -99,23 +99,50 @@ AXE = axe-core-4.14.1
 ## test: everything that CI runs; anew each time, for Go does not see that programs have changed which tests build
 test: export RAPID_SEED = 1# the same cases in each run; `make properties` looks for new ones
 test: install lint race
-	@scripts/install.sh rsyslogd mkfs.ext4 lexgrog dh_bash-completion zsh fish
+	@scripts/install.sh git rsyslogd mkfs.ext4 systemd-analyze lexgrog dh_bash-completion zsh fish
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
-	GOGC=200 $(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -artifacts -outputdir bin/artifacts $(LONG) $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy $(RACED))")
-	@$(MAKE) --no-print-directory mutants
+	GOGC=200 $(GO) test -vet=off -count=1 -p $$(($(TOGETHER) + 1)) -timeout 40m -artifacts -outputdir bin/artifacts $(FIRST) $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy $(RACED))")
 
-# Many tests wait for real machines most of the time: one package more than processors runs at once.
+# Many tests wait most of the time: one package more than processors runs at once, and two more beside real racks.
 # There is more memory than processor time, so these tests collect garbage less often (GOGC).
 # Pictures of the console are in bin/artifacts afterwards.
 TOGETHER := $(shell expr $$(nproc) + 1)
 
-# What takes longest starts first, so that nothing runs alone at the end.
-LONG = ./e2e/cluster ./e2e/rack ./e2e/failover ./e2e/buildtest ./runtime/containerd ./e2e/chaos ./cmd/slipway
+# What takes longest starts first, so that nothing runs alone at the end. What waits takes turns with what computes.
+FIRST = ./e2e/cluster ./e2e/rack ./e2e/failover ./e2e/databases ./e2e/edge ./e2e/buildtest ./runtime/containerd ./e2e/proposals \
+	./e2e/chaos ./cmd/slipway ./e2e/hosts ./e2e/bubble ./e2e/fleet ./cmd/slipwayd ./cmd/slipwayd/sim ./packaging
 
-# What runs many goroutines is tested under the race detector only; boltlog, which is slow there, both ways. Pure packages
-# have no goroutines that could race, and are several times slower there.
-RACED = ./agent/... ./api/... ./e2e/bubble ./e2e/virtual ./raftstore ./raftstore/keyring ./runtime ./runtime/fake ./runtime/logfmt \
-	$$($(GO) list ./server/... | grep -vE '/server/(steps|sizing)')
+# What runs many goroutines is tested under the race detector only. Packages without goroutines have nothing that could
+# race, and are several times slower there.
+RACED = ./server ./agent/... ./api/client ./api/machine ./e2e/virtual ./raftstore ./raftstore/keyring ./runtime ./runtime/fake ./runtime/logfmt \
+	$$($(GO) list ./server/... | grep -vE '/server/(steps|sizing|troubles|risks|records|kms|bucket|convox/shapes|registry$$|volumes)')
+
+# These take minutes under the detector, so they are tested without it. The tests in which most happens at once, whose
+# names begin with a word of CONTENDED, run under it too. `make long` runs all of them there.
+TWICE = ./e2e/bubble ./e2e/chaos ./server/registry ./server/volumes ./raftstore/boltlog
+CONTENDED = AgentRestart ServerRestart PowerFailure NewestPromote RequestsInFlight ConvoxAPI ConvoxClients DroppedExec \
+	ShellOfTheConsole AlertsOutlive AWSGives GitTells APipelinePromotes JobsOfTheManifest ADrainMoves ReplicasUnderFaults \
+	ManyPulls GCBeside ClientsThatLeave SpreadGoesOn AFreeze ReadersSee AHangingDisk
+
+# The tests of server/wal start it.
+POSTGRES = /usr/lib/postgresql/15/bin/postgres
+
+## long: what `make test` leaves out or repeats less often, if it has no other target
+.PHONY: long
+long: install bin/tools/mcp-sdk
+	@scripts/install.sh gcc
+	$(RACE) -timeout 40m $(TWICE)
+	$(GO) test -count=1 -timeout 30m -run 'TestAppsOfOthers|TestKilledAtAnyMoment|TestAWeek' ./e2e/rack -args -foreign -kills 30 -week
+	$(GO) test -count=1 -timeout 30m -run TestPowerFailure ./e2e/cluster -args -power-failures 6
+	$(GO) test -count=1 -timeout 30m -run TestOverload ./e2e/fleet -args -overload
+	$(GO) test -count=1 -run TestTheTypeScriptClient ./cmd/slipway -args -mcp-sdk '$(CURDIR)/bin/tools/mcp-sdk'
+	scripts/unpack.sh bin/tools/nginx nginx
+	PATH='$(CURDIR)/bin/tools/nginx/usr/sbin':$$PATH $(GO) test -count=1 -run TestRecipeForNginx ./agent/router
+	@$(MAKE) --no-print-directory mutants
+
+bin/tools/mcp-sdk:
+	@scripts/install.sh npm
+	npm install --silent --ignore-scripts --prefix $@ @modelcontextprotocol/sdk@1.32.3
 
 ## check: what needs neither root nor real machines, before each commit; Go tests again only what has changed
 check:
@@ -130,9 +157,9 @@ RACE = CGO_ENABLED=1 $(GO) test -vet=off -race -gcflags=golang.org/x/crypto/scry
 ## race: what runs many goroutines, under the race detector
 race: export GORACE = atexit_sleep_ms=0# instead of a second at the end of each package
 race:
-	@scripts/install.sh gcc haproxy aiosmtpd
+	@scripts/install.sh gcc haproxy aiosmtpd $(POSTGRES)
 	$(RACE) -p $(TOGETHER) -timeout 20m $(RACED)
-	$(RACE) -short -timeout 10m ./raftstore/boltlog ./e2e/chaos
+	$(RACE) -p $(TOGETHER) -short -timeout 10m -run "^Test($$(echo $(CONTENDED) | tr ' ' '|'))" $(TWICE)
 
 ## lint: formatting, vet, staticcheck, the rules of the house in e2e/tidy, and that the CLI builds for every system and processor
 lint:
@@ -157,8 +184,9 @@ schemas: node
 sim:
 	$(GO) test -count=1 -timeout 60m -run 'TestFaults|TestSameSeed|TestStandbys' ./cmd/slipwayd/sim -args -hours 1000 -ledgers 1000
 
-## chaos: real servers under 5,000 faults; the histories of what their clients saw are checked
+## chaos: replicas under 1,200 faults and real servers under 5,000; the histories of what their clients saw are checked
 chaos:
+	$(GO) test -count=1 -timeout 60m -v -run TestReplicasUnderFaults ./e2e/chaos -args -faults 1200
 	$(GO) test -count=1 -timeout 120m -v -run TestServersUnderFaults ./e2e/chaos -args -server-faults 5000
 
 ## soak: the router under apps that die, miscount, hang up and reset, while copies roll
@@ -226,7 +254,7 @@ recoveries: node
 
 ## data: the long tests of what keeps data safe, on real databases
 data: node
-	@scripts/install.sh sqlite3
+	@scripts/install.sh sqlite3 $(POSTGRES)
 	$(GO) test -count=1 -timeout 30m -v ./server/wal -args -archives
 	$(GO) test -count=1 -timeout 30m -v -run TestAMigrationIsUndone ./e2e/rack -args -archives
 	$(GO) test -count=1 -timeout 60m -v -run TestVolumesLeaveTheirNode ./e2e/cluster -args -volumes

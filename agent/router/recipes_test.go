@@ -166,7 +166,7 @@ func TestRecipeForNginx(t *testing.T) {
 	t.Parallel()
 	program, err := exec.LookPath("nginx")
 	if err != nil {
-		t.Skip("needs nginx")
+		t.Skip("needs nginx; run: make long")
 	}
 	f := newFront(t)
 	pair := filepath.Join(f.dir, "pair.pem")

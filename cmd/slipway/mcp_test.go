@@ -86,7 +86,7 @@ func TestAnAgentOnlyProposes(t *testing.T) {
 // TestTheTypeScriptClient runs the program under a client that shares no code with it.
 func TestTheTypeScriptClient(t *testing.T) {
 	if *mcpSDK == "" {
-		t.Skip("needs -mcp-sdk")
+		t.Skip("needs -mcp-sdk; run: make long")
 	}
 	c := newCLI(t)
 	c.must("deploy", c.app("hello", "web"))

@@ -48,7 +48,7 @@ type Server struct {
 func Start(t *testing.T, on *hosts.Host, port string, lines ...string) *Server {
 	t.Helper()
 	if _, err := exec.LookPath("named"); err != nil {
-		t.Skip("named is not installed (Debian: bind9)")
+		t.Skip("named is not installed (Debian: bind9); run: make floating")
 	}
 	dir := t.TempDir()
 	zone := "$TTL 3600\n@ SOA ns hostmaster 1 3600 600 86400 60\n@ NS ns\nns A 127.0.0.1\n" + strings.Join(lines, "\n")

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -12,8 +13,7 @@ import (
 	"slipway/e2e/rig"
 )
 
-// orders is in how many orders the machines are switched on again.
-const orders = 6
+var orders = flag.Int("power-failures", 3, "how often TestPowerFailure takes the power; it returns in another order each time")
 
 // TestPowerFailure: the power of all machines goes at once and comes back in any order. The apps
 // answer again, and nobody gave a command.
@@ -25,7 +25,7 @@ func TestPowerFailure(t *testing.T) {
 	t.Logf("seed %d", seed)
 	chance := rand.New(rand.NewPCG(seed, 0))
 	parts := r.Parts()
-	for i := range orders {
+	for i := range *orders {
 		for _, p := range parts {
 			if err := p.PowerOff(); err != nil {
 				t.Fatal(err)

@@ -1,6 +1,7 @@
 package rack
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,9 +10,14 @@ import (
 	"time"
 )
 
+var foreign = flag.Bool("foreign", false, "run TestAppsOfOthers, which compiles for minutes")
+
 // TestAppsOfOthers deploys open-source services that nobody wrote for this rack: their source
 // comes from the module proxy, and is built in the rack.
 func TestAppsOfOthers(t *testing.T) {
+	if !*foreign {
+		t.Skip("compiles for minutes; run: make long")
+	}
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("busybox", "golang")

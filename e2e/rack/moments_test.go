@@ -1,10 +1,13 @@
 package rack
 
 import (
+	"flag"
 	"fmt"
 	"testing"
 	"time"
 )
+
+var kills = flag.Int("kills", 10, "at how many moments of a deployment the daemon is killed")
 
 // TestKilledAtAnyMomentOfADeployment kills the daemon a few milliseconds later each time, through
 // everything that it does between the word of a user and a copy that serves: network, container,
@@ -14,11 +17,11 @@ func TestKilledAtAnyMomentOfADeployment(t *testing.T) {
 	r := start(t)
 	r.scale = "      cpu: 50\n      memory: 64\n"
 	r.Must("deploy", r.source("shop", 1, "    drain: 1\n"), "-a", "shop")
-	for i := range 30 {
+	for i := range *kills {
 		version := fmt.Sprint("v", i)
 		r.Must("env", "set", "VERSION="+version, "-a", "shop")
 		r.Must("releases", "promote", "--wait=false", "-a", "shop")
-		time.Sleep(time.Duration(i*4) * time.Millisecond) // the moment of the kill
+		time.Sleep(time.Duration(i) * 120 * time.Millisecond / time.Duration(*kills)) // the moment of the kill
 		r.node.Kill()
 		r.Launch()
 		r.serves("shop", version, 10*time.Second)

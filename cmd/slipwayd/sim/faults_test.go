@@ -9,7 +9,7 @@ import (
 var (
 	seed  = flag.Uint64("seed", 0, "run this one seed instead of the usual ones")
 	tries = flag.Uint64("tries", 1, "with -seed: run so many, from that one on, until one breaks something")
-	hours = flag.Int("hours", 60, "simulated hours in all")
+	hours = flag.Int("hours", 24, "simulated hours in all")
 )
 
 // regressions are more seeds to run, which once broke something.
