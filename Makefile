@@ -376,6 +376,8 @@ arm64: node
 ## bench: figures beside a peer or a floor of the same run, also written to bench.json
 bench: build bin/tools/gitea/1.25.5
 	@scripts/install.sh containerd runc nft ip busybox tini-static haproxy wrk wg jq chromium rsync patroni etcd pg_ctlcluster
+	@scripts/install.sh zstd mmdebstrap
+	@scripts/docker.sh bin/tools/docker
 	@GO="$(GO)" scripts/bench.sh $(CURDIR)/bench.json
 
 ## generate: the wire, from the .proto files

@@ -14,6 +14,7 @@ part 1-scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
 part 1-tasks SLIPWAY_BENCH_TASKS ./e2e/rack TestBenchTasks
 part 1-source SLIPWAY_BENCH_SOURCE ./e2e/rack TestBenchSource
 part 1-develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
+part 1-rebuild SLIPWAY_BENCH_REBUILD ./e2e/real TestBenchRebuild
 part 1-push SLIPWAY_BENCH_PUSH ./e2e/real TestBenchPush
 part 3-repositories SLIPWAY_BENCH_REPOSITORIES ./server/git
 part 1-standbys SLIPWAY_BENCH_FAILOVER ./e2e/failover
