@@ -64,6 +64,9 @@ func (f *forge) with(change func()) {
 	change()
 }
 
+// composeFile begins the text of a commit that has a Compose file instead, with VERSION=dotenv in its .env.
+const composeFile = "# Compose\n"
+
 func (r *rack) fetchCommit(_ githosts.Repository, ctx context.Context, asked githosts.Fetch) (githosts.Fetched, error) {
 	r.mu.Lock()
 	f := r.forge
@@ -76,7 +79,14 @@ func (r *rack) fetchCommit(_ githosts.Repository, ctx context.Context, asked git
 		return githosts.Fetched{}, ctx.Err()
 	case <-time.After(slow):
 	}
-	return githosts.Fetched{Unchanged: text == before}, os.WriteFile(filepath.Join(asked.Into, "convox.yml"), []byte(text), 0o600)
+	name := "convox.yml"
+	if strings.HasPrefix(text, composeFile) {
+		name = "compose.yaml"
+		if err := os.WriteFile(filepath.Join(asked.Into, ".env"), []byte("VERSION=dotenv\n"), 0o600); err != nil {
+			return githosts.Fetched{}, err
+		}
+	}
+	return githosts.Fetched{Unchanged: text == before}, os.WriteFile(filepath.Join(asked.Into, name), []byte(text), 0o600)
 }
 
 func (f *forge) commit(manifest string) (commit string) {

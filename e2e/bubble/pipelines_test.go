@@ -221,6 +221,37 @@ func TestAProposalActsAfterItsApprovalAndABackup(t *testing.T) {
 	})
 }
 
+func TestABackupPrecedesAnApprovedDeploymentWithHooks(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		ann := r.person("ann", api.RoleDeployer)
+		succeeded(r, r.deploy("production", manifest(1, volume)))
+		records, err := r.VolumeRecords(r.ctx, "production")
+		r.must(nil, err)
+		r.write(records[0], "a", "old")
+		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{Approval: true}))
+		approved := func(text string) (api.Proposal, api.Deployment, []api.AppBackup) {
+			r.must(ann.CreateBuild(r.ctx, "production", client.Build{Manifest: text, Options: api.BuildOptions{Promote: true}}))
+			r.must(r.Approve(r.ctx, "production", r.proposal(api.ProposalWaiting).ID))
+			p := r.proposal(api.ProposalDone)
+			d := r.end("production", p.Deployment)
+			succeeded(r, d)
+			backups, err := r.AppBackups(r.ctx, "production")
+			r.must(nil, err)
+			return p, d, backups
+		}
+		if p, _, backups := approved(manifest(1, volume+"    command: serve 2\n")); p.Irreversible || len(backups) > 0 {
+			t.Errorf("a deployment without hooks has %+v: %+v", backups, p)
+		}
+		p, d, backups := approved(manifest(1, volume+"    hooks: {before-promote: [exit, '0']}\n"))
+		if len(backups) != 1 || backups[0].ID != p.Backup || !backups[0].Status.Kept() {
+			t.Fatalf("no backup precedes %+v: %+v", p, backups)
+		}
+		if b := r.record("production", records[0].ID).Backups[0]; b.Files == 0 || b.Ended.After(d.Created) {
+			t.Errorf("the deployment began at %s, and the backup is %+v", d.Created, b)
+		}
+	})
+}
+
 func TestAProposerLearnsNoValueFromAManifest(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		agent := r.person("agent", api.RoleProposer)
