@@ -129,10 +129,10 @@ var tones = map[string]string{
 	"running": "ok", "ready": "ok", "healthy": "ok", "alive": "ok", "succeeded": "ok", "complete": "ok", "active": "ok",
 	"live": "ok", "kept": "ok", "proved": "ok", "valid": "ok", "sync": "ok", "sending": "ok",
 	"updating": "go", "promoting": "go", "pending": "go", "assigned": "go", "pulling": "go", "starting": "go",
-	"joining": "go", "stopping": "go", "building": "go",
+	"joining": "go", "stopping": "go", "building": "go", "queued": "go", "deploying": "go",
 	"rolling-back": "warn", "rolling back": "warn", "draining": "warn", "cordoned": "warn", "waiting": "warn",
 	"paused": "warn", "suspended": "warn", "degraded": "warn", "in trouble": "warn", "untried": "warn",
-	"not renewed": "warn", "behind": "warn",
+	"not renewed": "warn", "behind": "warn", "held": "warn", "blocked": "warn",
 	"unhealthy": "bad", "failed": "bad", "crashed": "bad", "lost": "bad", "down": "bad", "silent": "bad",
 	"deleting": "bad", "no word": "bad", "crashing": "bad", "damaged": "bad", "expired": "bad", "failing": "bad",
 }

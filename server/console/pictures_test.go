@@ -48,7 +48,8 @@ func addresses() map[string]string {
 
 // awaited is what pages say after their scripts have run.
 var awaited = map[string]string{"apps-processes-shell": "app@web", "no-shell": "has no shell", "apps": "% of a core",
-	"apps-domains": "leads", "risks": "no room", "drains": "loki", "apps-data": "uploads"}
+	"apps-domains": "leads", "risks": "no room", "drains": "loki", "apps-data": "uploads",
+	"apps-git": "from a fork", "apps-proposals": "Promote from staging", "apps-proposals-one": "Approve", "teams": "retail"}
 
 // look opens a console in a browser, as an admin. It returns the address of the console.
 func look(t *testing.T, f *fakeRack) (*browser.Browser, string) {
