@@ -113,8 +113,9 @@ FIRST = ./e2e/cluster ./e2e/rack ./e2e/failover ./e2e/databases ./e2e/edge ./e2e
 	./e2e/chaos ./cmd/slipway ./e2e/hosts ./e2e/bubble ./e2e/fleet ./cmd/slipwayd ./cmd/slipwayd/sim ./packaging
 
 # What runs many goroutines is tested under the race detector only. Packages without goroutines have nothing that could
-# race, and are several times slower there.
-RACED = ./server ./agent/... ./api/client ./api/machine ./e2e/virtual ./raftstore ./raftstore/keyring ./runtime ./runtime/fake ./runtime/logfmt \
+# race, and are several times slower there. Here too, what takes longest starts first.
+RACED = ./server/console ./server ./agent/router ./raftstore ./agent/... ./api/client ./api/machine ./e2e/virtual \
+	./raftstore/keyring ./runtime ./runtime/fake ./runtime/logfmt \
 	$$($(GO) list ./server/... | grep -vE '/server/(steps|sizing|troubles|risks|records|kms|bucket|convox/shapes|registry$$|volumes)')
 
 # These take minutes under the detector, so they are tested without it. The tests in which most happens at once, whose
