@@ -62,7 +62,6 @@ func TestContainers(t *testing.T) {
 		t.Run(which, func(t *testing.T) {
 			p := startPlatform(t, which)
 			names, all = append(names, p.Name()), append(all, measure(t, p))
-			t.Log(all[len(all)-1])
 		})
 	}
 	if t.Failed() {

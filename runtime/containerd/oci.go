@@ -22,7 +22,7 @@ import (
 const crunMinor = 27
 
 // ChooseRuntime returns Config.Runtime for a wish: "runc", "crun", the path of a crun, or "auto". That is crun if it is
-// installed and works on this machine, because it needs much less time for a start. Otherwise it is runc.
+// installed and works on this machine, because it needs less time for a start. Otherwise it is runc.
 func ChooseRuntime(ctx context.Context, wish string) (string, error) {
 	return chooseRuntime(ctx, wish, cgroupRoot)
 }

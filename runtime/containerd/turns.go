@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// turns limits how many containers are created at once. That keeps the processors busy as well as no limit does, and
-// the first of many copies runs long before the last.
+// turns limits how many containers are created at once. So the first of many copies runs long before the last.
 type turns struct {
 	taken chan struct{}
 	// longest is when a turn ends by itself. So a container that hangs, or whose volume is filled, delays no other.
@@ -16,7 +15,7 @@ type turns struct {
 }
 
 // turnsPerCPU leaves work for a processor while some containers wait for the disk or the kernel.
-const turnsPerCPU = 4
+const turnsPerCPU = 8
 
 func newTurns() turns {
 	return turns{taken: make(chan struct{}, turnsPerCPU*goruntime.NumCPU()), longest: 2 * time.Second}
