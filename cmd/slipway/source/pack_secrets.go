@@ -54,23 +54,27 @@ var thirdPartyDirs = []string{"node_modules", "vendor", "site-packages"}
 
 // looksSecret reports whether a file of a source looks like a secret.
 func looksSecret(file, rel string) bool {
-	parts := strings.Split(rel, "/")
-	if endsLike(exampleFiles, parts) ||
-		slices.ContainsFunc(parts, func(part string) bool { return slices.Contains(thirdPartyDirs, part) }) {
+	secret := endsLike(secretFiles, rel)
+	if !secret && !endsLike(keyFiles, rel) || endsLike(exampleFiles, rel) {
 		return false
 	}
-	return endsLike(secretFiles, parts) || endsLike(keyFiles, parts) && holdsKey(file)
+	isThirdParty := func(part string) bool { return slices.Contains(thirdPartyDirs, part) }
+	return !slices.ContainsFunc(strings.Split(rel, "/"), isThirdParty) && (secret || holdsKey(file))
 }
 
-// endsLike reports whether the end of a path matches one of the patterns.
-func endsLike(patterns, parts []string) bool {
+// endsLike reports whether the end of a path matches one of the patterns, which may begin or end with a star. It runs
+// for each file of a source, and path.Match would take a sixth of the time of packing.
+func endsLike(patterns []string, rel string) bool {
+	base := path.Base(rel)
 	return slices.ContainsFunc(patterns, func(p string) bool {
-		from := len(parts) - 1 - strings.Count(p, "/")
-		if from < 0 {
-			return false
+		if end, ok := strings.CutPrefix(p, "*"); ok {
+			return strings.HasSuffix(base, end)
 		}
-		ok, _ := path.Match(p, path.Join(parts[from:]...)) // our patterns are valid
-		return ok
+		if start, ok := strings.CutSuffix(p, "*"); ok {
+			return strings.HasPrefix(base, start)
+		}
+		above, ok := strings.CutSuffix(rel, p)
+		return ok && (above == "" || strings.HasSuffix(above, "/"))
 	})
 }
 
