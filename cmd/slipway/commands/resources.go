@@ -169,11 +169,15 @@ func (s CLI) exportResourceCommand() *cobra.Command {
 			return err
 		}
 		return s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			note := make(chan string, 1)
+			go func() { note <- othersNote(ctx, rack, app, r.Name) }() // ends with ctx at the latest
 			write := func(w io.Writer) error { return rack.Export(ctx, app, r.Name, w) }
 			if err := s.WriteOutput(file, write, map[string]any{"resource": r.Name}); err != nil {
 				return err
 			}
-			s.noteOthers(ctx, rack, app, r.Name)
+			fmt.Fprint(s.Err, <-note)
 			return nil
 		})(cmd.Context(), args)
 	}

@@ -57,10 +57,15 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 // noteOthers names the databases of a resource in the rack that an export leaves out. Standard output may have
 // the dump.
 func (s CLI) noteOthers(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName) {
+	fmt.Fprint(s.Err, othersNote(ctx, rack, app, name))
+}
+
+// othersNote returns the line of noteOthers; "" if nothing is left out.
+func othersNote(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName) string {
 	r, err := rack.Resource(ctx, app, name)
 	script := manifest.ToolsOf(r.Type).Others
 	if err == nil && (r.Process == "" || script == "") {
-		return
+		return ""
 	}
 	var names strings.Builder
 	code := 0
@@ -71,11 +76,12 @@ func (s CLI) noteOthers(ctx context.Context, rack *client.Client, app api.AppNam
 	const note = "Note: this takes only the database of the app"
 	switch others := strings.TrimSpace(names.String()); {
 	case err != nil || code != 0:
-		fmt.Fprintf(s.Err, "%s; whether %s has others could not be read\n", note, name)
+		return fmt.Sprintf("%s; whether %s has others could not be read\n", note, name)
 	case others != "":
-		fmt.Fprintf(s.Err, "%s, and leaves out %s; a backup has them: slipway resources backup %s -a %s\n", note,
+		return fmt.Sprintf("%s, and leaves out %s; a backup has them: slipway resources backup %s -a %s\n", note,
 			shell.OneLine(strings.ReplaceAll(others, "\n", ", ")), name, app)
 	}
+	return ""
 }
 
 // copied is the result of a copy.
