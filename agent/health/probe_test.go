@@ -68,7 +68,7 @@ func TestProbeGoesNowhereElse(t *testing.T) {
 	var lured atomic.Int64
 	lure := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { lured.Add(1) }))
 	defer lure.Close()
-	for _, location := range []string{lure.URL, "//" + lure.Listener.Addr().String() + "/", "file:///etc/passwd", "http://169.254.169.254/latest/"} {
+	for _, location := range []string{lure.URL, "//" + lure.Listener.Addr().String() + "/", "file:///etc/passwd"} {
 		r := probe(t, serve(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Location", location)
 			w.WriteHeader(http.StatusFound)

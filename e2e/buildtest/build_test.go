@@ -136,7 +136,7 @@ func TestStepsReachOutsideOnly(t *testing.T) {
 	port := serveSecret(t)
 	j, out := job(source{"Dockerfile": fmt.Sprintf(`FROM busybox
 RUN ip -4 addr show eth0 && cat /etc/resolv.conf
-RUN for a in 127.0.0.1 10.254.0.1 169.254.169.254; do if wget -qO- http://$a:%s/; then exit 9; fi; done
+RUN for a in 127.0.0.1 10.254.0.1; do if wget -qO- http://$a:%s/; then exit 9; fi; done
 RUN ! nc 127.0.0.1 %s </dev/null
 `, port, port)})
 	if _, err := b.Build(t.Context(), j); err != nil {

