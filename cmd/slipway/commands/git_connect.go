@@ -128,8 +128,12 @@ func (s CLI) followRun(ctx context.Context, rack *client.Client, run api.GitRun)
 			return ctx.Err()
 		case <-time.After(250 * time.Millisecond):
 		}
-		info, err := connectionOf(ctx, rack, run.App)
-		if code := api.CodeOf(err); err != nil && code != api.CodeUnavailable && code != api.CodeNotLeader {
+		var info api.GitInfo
+		err := s.Retry(ctx, true, func(func()) (err error) {
+			info, err = connectionOf(ctx, rack, run.App)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		for _, r := range info.Runs {
