@@ -52,6 +52,9 @@ const (
 // wakeSoonest is the shortest wait for a timer, so that timers alone cannot cause passes all the time.
 const wakeSoonest = 5 * time.Millisecond
 
+// overdueMax is the longest that a wake-up waits because the last look at everything has taken long.
+const overdueMax = 10 * time.Second
+
 // loopStore is the part of the store that the loop needs.
 type loopStore interface {
 	// View returns the newest state, which includes everything that ProposeEach has applied.
@@ -92,13 +95,18 @@ type loop struct {
 func (l *loop) run(ctx context.Context) error {
 	v, updates := l.store.Follow(ctx, func(ch state.Changes) state.Changes { return ch })
 	changes, leader := state.Everything(), l.now()
-	var due time.Time // zero for never
+	var due time.Time   // zero for never
+	var spare time.Time // from when there is time to look at everything again, although changes keep coming
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
+		began := l.now()
 		wake, rested, err := l.pass(ctx, v, changes, leader)
 		if err != nil {
 			return err
+		}
+		if changes.All {
+			spare = l.now().Add(min(pauseShare*l.now().Sub(began), overdueMax))
 		}
 		due = nextDue(due, changes, wake)
 		if due.IsZero() {
@@ -111,6 +119,9 @@ func (l *loop) run(ctx context.Context) error {
 		}
 		if err := l.gather(ctx, updates, &changes, steps.Sooner(rested, l.decider.livenessDue)); err != nil {
 			return err
+		}
+		if now := l.now(); !due.IsZero() && !now.Before(due) && !now.Before(spare) {
+			changes = state.Everything() // the timer never fires if an update is ready after each pass, as with a large job
 		}
 		// An update may have arrived while this pass proposed. Its view is older than the proposals, and would lead to
 		// the same decisions again.

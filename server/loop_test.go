@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -325,5 +326,32 @@ func TestALostNodeIsReplacedAtOnce(t *testing.T) {
 		if took := replaced.Sub(deadline); took <= 0 || took > 3*thinks {
 			t.Errorf("replaced %v after the deadline, want at most %v", took, 3*thinks)
 		}
+	})
+}
+
+// TestLoopWakesUpAmidChanges: a change arrives during each pass, as with a large job.
+func TestLoopWakesUpAmidChanges(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := newFakeStore(t)
+		f.node("n1")
+		f.promote("shop", 1)
+		l, n := f.loop(map[api.NodeID]time.Time{}), 0
+		l.passed = func(time.Duration) {
+			time.Sleep(api.WatchDefault / 100) // virtual
+			n++
+			f.apply(state.CreateApp{App: api.App{Name: api.AppName(fmt.Sprint("a", n))}})
+		}
+		f.lead(l, func() {
+			time.Sleep(api.WatchDefault / 10) // virtual
+			for p := range f.View().LiveProcesses() {
+				f.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
+					p.ID: {State: api.StateRunning, Health: api.HealthHealthy, Started: time.Now()},
+				}))
+			}
+			time.Sleep(api.WatchDefault * 11 / 10) // virtual
+			if all := slices.Collect(f.View().LiveProcesses()); len(all) != 1 || !all[0].Ready {
+				t.Errorf("after its time, the process is not ready: %+v", all)
+			}
+		})
 	})
 }

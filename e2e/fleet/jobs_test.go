@@ -36,7 +36,7 @@ func TestBenchJobs(t *testing.T) {
 		}
 	}
 	r.deployed("batch", "jobs:\n  work: {image: fleet/worker:1, cpu: 1000, memory: 64}\n")
-	usual := bench.Median([]time.Duration{deploy(), deploy(), deploy()})
+	usual := max(deploy(), deploy(), deploy())
 	before, _ := r.peakMemory()
 	busy, own := r.busy(), processorTime(os.Getpid())
 	t.Log("the job begins")
@@ -46,7 +46,7 @@ func TestBenchJobs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	beside := bench.Median([]time.Duration{deploy(), deploy(), deploy()})
+	beside := max(deploy(), deploy(), deploy())
 	deployed := time.Now()
 	if j, err = r.WaitJob(r.ctx, "batch", j.ID, nil); err != nil || j.Status != api.JobSucceeded {
 		t.Fatalf("%+v, %v", j, err)
@@ -63,7 +63,7 @@ func TestBenchJobs(t *testing.T) {
 	rows.Add("job_tasks_per_s", float64(*jobTasks)/j.Ended.Sub(j.Created).Seconds(), "1/s", "goal", 20_000, size)
 	rows.Add("job_server_mb", float64(peak/api.MiB), "MB", "before the job", float64(before/api.MiB), size+"; peak of a server")
 	rows.Add("job_deploy_beside_s", beside.Seconds(), "s", "without the job", usual.Seconds(),
-		fmt.Sprintf("10 copies; median of 3; limit 2 times; the job outlasted them: %t", j.Ended.After(deployed)))
+		fmt.Sprintf("10 copies; slowest of 3; limit 2 times; the job outlasted them: %t", j.Ended.After(deployed)))
 }
 
 // deployed builds a manifest, and returns how long its deployment takes.
