@@ -125,9 +125,6 @@ CONTENDED = AgentRestart ServerRestart PowerFailure NewestPromote RequestsInFlig
 	ShellOfTheConsole AlertsOutlive AWSGives GitTells APipelinePromotes JobsOfTheManifest ADrainMoves ReplicasUnderFaults \
 	ManyPulls GCBeside ClientsThatLeave SpreadGoesOn AFreeze ReadersSee AHangingDisk
 
-# The tests of server/wal start it.
-POSTGRES = /usr/lib/postgresql/15/bin/postgres
-
 ## long: what `make test` leaves out or repeats less often, if it has no other target
 .PHONY: long
 long: install bin/tools/mcp-sdk
@@ -158,7 +155,8 @@ RACE = CGO_ENABLED=1 $(GO) test -vet=off -race -gcflags=golang.org/x/crypto/scry
 ## race: what runs many goroutines, under the race detector
 race: export GORACE = atexit_sleep_ms=0# instead of a second at the end of each package
 race:
-	@scripts/install.sh gcc haproxy aiosmtpd $(POSTGRES)
+	@scripts/install.sh gcc haproxy aiosmtpd
+	@scripts/postgres.sh
 	$(RACE) -p $(TOGETHER) -timeout 20m $(RACED)
 	$(RACE) -p $(TOGETHER) -short -timeout 10m -run "^Test($$(echo $(CONTENDED) | tr ' ' '|'))" $(TWICE)
 
@@ -255,7 +253,8 @@ recoveries: node
 
 ## data: the long tests of what keeps data safe, on real databases
 data: node
-	@scripts/install.sh sqlite3 $(POSTGRES)
+	@scripts/install.sh sqlite3
+	@scripts/postgres.sh
 	$(GO) test -count=1 -timeout 30m -v ./server/wal -args -archives
 	$(GO) test -count=1 -timeout 30m -v -run TestAMigrationIsUndone ./e2e/rack -args -archives
 	$(GO) test -count=1 -timeout 60m -v -run TestVolumesLeaveTheirNode ./e2e/cluster -args -volumes

@@ -26,7 +26,6 @@ package() {
 	patroni) echo patroni python3-etcd ;;
 	etcd) echo etcd-server ;;
 	pg_ctlcluster) echo postgresql ;;
-	/usr/lib/postgresql/15/*) echo postgresql-15 ;;
 	systemd-analyze) echo systemd ;;
 	*) echo "$1" ;;
 	esac
