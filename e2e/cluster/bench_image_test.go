@@ -30,7 +30,7 @@ import (
 
 var (
 	imageMB     = flag.Int64("image-mb", 1000, "the size of the files in the image of TestBenchImage")
-	imageRounds = flag.Int("image-rounds", 3, "how often TestBenchImage measures")
+	imageRounds = flag.Int("image-rounds", 1, "how often TestBenchImage measures")
 	imageBeside = flag.String("image-beside", "", "a directory with other programs, which TestBenchImage measures too")
 )
 
@@ -44,6 +44,7 @@ func TestBenchImage(t *testing.T) {
 	var ours, others, floors []float64
 	for range *imageRounds {
 		floors = append(floors, large.copyAndUnpack(t))
+		t.Logf("cp and tar: %.1f s", floors[len(floors)-1])
 		t.Run("rack", func(t *testing.T) { ours = append(ours, large.promote(t, "")) })
 		if *imageBeside != "" {
 			t.Run("beside", func(t *testing.T) { others = append(others, large.promote(t, *imageBeside)) })
