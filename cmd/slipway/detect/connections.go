@@ -61,6 +61,22 @@ func (l *detector) opens(name string) bool {
 		slices.Contains(findAll(`(?:`+call+`)([A-Z][A-Z0-9_]+)`, l.code(l.uses[name].from, l.uses[name].reader)), name)
 }
 
+// connectByDriver sets the variables that drivers for PostgreSQL read, if the source gives them no address.
+func (l *detector) connectByDriver() {
+	const bare = `(?:new (?:pg\.Client|(?:pg\.)?Pool)|(?s:["']pg["'].*)new Client)` +
+		`\(\s*(?:\{(?:\s*(?:max|min|\w+Millis): *\w+,?)*\s*\})?\s*\)|= postgres\(\)|` +
+		`(?:psycopg2?|asyncpg)\.(?:connect|create_pool)\((?:""|'')?\)|(?:Open\("(?:postgres|pgx)"|pgx\w*\.\w+\([\w.()]+), ""\)`
+	if l.wired || !l.databaseIs("postgres") {
+		return
+	}
+	name := l.inSource(bare)
+	if l.wired = name != ""; l.wired {
+		for _, part := range []string{"HOST", "PORT", "USER", "PASSWORD", "DATABASE"} {
+			l.set("PG"+part, resourcePart("DATABASE", part), name+" leaves the address to the driver")
+		}
+	}
+}
+
 // resourcePart returns the variable of a resource for the end of the name of another variable.
 func resourcePart(resource, part string) string {
 	switch {

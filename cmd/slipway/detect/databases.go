@@ -99,6 +99,7 @@ func (l *detector) need(kind, from string) {
 		l.sqlite = true
 		return
 	case kind == "sqlserver":
+		l.outside = true
 		l.check("the app needs SQL Server (%s), which the rack does not run: give it the address of one", from)
 		return
 	case isSQL(kind):
@@ -146,6 +147,7 @@ func (l *detector) checkDatabase() {
 			l.check("the data of SQLite end with the process: put its file into a directory of its own, and add that " +
 				"under volumes in slipway.yml")
 		}
+		l.checkOtherTables()
 		return
 	}
 	if !l.wired {

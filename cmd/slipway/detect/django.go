@@ -49,11 +49,17 @@ func (p *python) django(found []driver) {
 		p.need("postgres", p.settings)
 		p.extra = append(p.extra, "psycopg2-binary")
 	}
+	if p.database() == nil && p.own == nil && breaksSQLite(p.list.packages["django"]) {
+		p.need("postgres", "this version of Django breaks its tables in SQLite 3.26 and later")
+		if !p.list.hasAny("psycopg2", "psycopg2-binary") {
+			p.extra = append(p.extra, "psycopg2-binary==2.8.6") // it fails with later ones
+		}
+	}
 	p.wired = fromURL || p.own == nil
 	p.web.Listens = !p.hasStartPage(find(`ROOT_URLCONF\s*=\s*["']([\w.]+)`, text), 0)
 	if p.database() == nil && breaksSQLite(p.list.packages["django"]) {
-		p.check("this version of Django breaks its tables in SQLite 3.26 and later, so saving fails: change it in %s to "+
-			"2.1.5 or later", cmp.Or(p.list.file, "a list of packages"))
+		p.check("this version of Django breaks its tables in SQLite 3.26 and later, so saving fails: move the app to "+
+			"PostgreSQL, or to Django 2.1.5 or later (%s)", cmp.Or(p.list.file, "a list of packages"))
 	}
 	if p.own != nil {
 		p.djangoInOwnImage(text)
@@ -63,9 +69,9 @@ func (p *python) django(found []driver) {
 	p.generate(p.djangoSecret(), 64, p.settings)
 	if p.database() == nil {
 		p.sqlite, p.sqliteKept = true, p.keepSQLite(p.settings)
-		if name := p.which(path.Join(p.origin, "*.sqlite3")); name != "" {
-			p.check("the app starts without the rows of %s; to take them along, use manage.py dumpdata and loaddata", name)
-		}
+	}
+	if name := p.which(path.Join(p.origin, "*.sqlite3")); name != "" {
+		p.check("the app starts without the rows of %s; to take them along, use manage.py dumpdata and loaddata", name)
 	}
 	p.migrate("python manage.py migrate --noinput"+when(p.lacksMigrations(), " --run-syncdb"), p.manage)
 	if !p.list.has("whitenoise") {

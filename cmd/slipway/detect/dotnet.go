@@ -78,6 +78,7 @@ func (d *dotnet) needs() {
 		d.scheme = "postgres"
 	}
 	d.migrations()
+	d.keepKeys()
 	d.origin = path.Dir(d.project)
 	if name := d.onLoopback(); name != "" { // an endpoint of Kestrel wins over addresses in the source
 		d.set("Kestrel__Endpoints__Http__Url", fmt.Sprint("http://+:", dotnetPort), name+" listens on localhost")
@@ -86,6 +87,19 @@ func (d *dotnet) needs() {
 	if _, path := d.search(`\.(?:Map|Use)HealthChecks\(\s*"(/[\w/]+)"`, ".cs"); path != "" &&
 		!d.mentions(`MapDefaultEndpoints`, ".cs") {
 		d.healthAt(path, d.project)
+	}
+}
+
+// keepKeys keeps the keys with which ASP.NET Core seals its cookies. It writes them below HOME.
+func (d *dotnet) keepKeys() {
+	name := d.inSource(`\.Add(?:Cookie|DefaultIdentity|Identity|IdentityCookies|Session)[<(]`)
+	switch {
+	case name == "" || d.inSource(`\.PersistKeysTo`) != "":
+	case d.own == nil:
+		d.keep("keys", "/tmp/.aspnet", "the keys of cookies", name)
+	default:
+		d.check("the keys of the cookies of %s end with the process, so each deployment logs all users out: add "+
+			".aspnet in the home of the image's user under volumes in slipway.yml", name)
 	}
 }
 

@@ -19,9 +19,11 @@ func (l *detector) doubt(format string, args ...any) {
 func (l *detector) checkSource() {
 	l.checkLocalhost()
 	l.checkSamples()
+	l.checkRegistries()
 	if l.pages {
 		return
 	}
+	l.checkWritten()
 	l.checkPlaceholders()
 	l.checkMail()
 	l.checkSessions()
@@ -83,12 +85,9 @@ func (l *detector) checkLocalhost() {
 			look(name, text)
 		}
 	}
-	if len(found) > 3 {
-		found = append(found[:3], fmt.Sprintf("and %d more files", len(found)-3))
-	}
 	if len(found) > 0 {
 		l.doubt("%s: neither visitors nor the app reach a server there, so change the address if it is used",
-			strings.Join(found, ", "))
+			some(found))
 	}
 }
 
@@ -141,6 +140,17 @@ func (l *detector) checkSessions() {
 	if name = l.inSource(late); name != "" && l.own == nil {
 		l.check("%s sets its secret key only as a script, and not in a server: move that line out of the block "+
 			"__main__", name)
+	}
+}
+
+// checkRegistries names the lists of packages with a source that wants a login, which the build does not have.
+func (l *detector) checkRegistries() {
+	const private = `(?i)_?authToken\W+\$\{|nova\.laravel|composer\.fluxui|spark\.laravel|contribsys`
+	for _, name := range l.glob(".npmrc", ".yarnrc.yml", "composer.json", "Gemfile") {
+		if l.own == nil && matches(private, l.code(name)) {
+			l.check("%s has a registry that wants a login: if the build needs it, set it with slipway env set, and give "+
+				"it to the step that installs, with --mount=type=secret", name)
+		}
 	}
 }
 

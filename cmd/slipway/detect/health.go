@@ -50,6 +50,26 @@ func (l *detector) healthAt(page, from string) {
 	}
 }
 
+// callsItself returns the source of a health page that asks the host of its request, or "". In the first deployment,
+// nothing answers there until that page has.
+func (l *detector) callsItself(page string) string {
+	const calls = `(?is)(?:["'](?:x-forwarded-)?host["']|headers\.host|req(?:uest)?\.(?:host|base_url)).{0,400}` +
+		`(?:\bfetch|axios\.\w+|(?:https?|requests|httpx)\.(?:get|head))\(`
+	if len(page) < 2 {
+		return ""
+	}
+	for name, text := range l.sources(programEndings...) {
+		near := find(`(?s)["']`+regexp.QuoteMeta(page)+`["'](.{0,500})`, text)
+		if matches(`/`+regexp.QuoteMeta(path.Base(page))+`[./]`, name) {
+			near = text
+		}
+		if matches(calls, near) {
+			return name
+		}
+	}
+	return ""
+}
+
 // portIn returns the first port in a text that can be that of a web server. The group of the pattern is its number.
 func portIn(pattern, text string) int {
 	for _, found := range findAll(pattern, text) {
@@ -134,6 +154,7 @@ func (l *detector) leaveLoopback(pattern string, endings ...string) string {
 // listenEverywhere returns the step that replaces a text in a file, so that its server gets requests.
 func (l *detector) listenEverywhere(name, text, with string) string {
 	if l.own != nil {
+		l.lacks = "a server that listens at all addresses"
 		l.check("%s listens on localhost, where no request arrives; use 0.0.0.0", name)
 		return ""
 	}

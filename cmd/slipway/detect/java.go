@@ -248,7 +248,20 @@ func (j *java) buildStage(version, task string) string {
 		}
 	}
 	j.ignore = append(j.ignore, "target", "build", ".gradle")
-	return "FROM " + image + " AS build\nWORKDIR /src\nCOPY . .\nRUN --mount=type=cache,target=/root/" + cache + " " + command
+	return "FROM " + image + " AS build\nWORKDIR /src\nCOPY . .\nRUN --mount=type=cache,target=/root/" + cache + " " +
+		j.licence() + command
+}
+
+// licence asks for the key that commercial parts of Vaadin need. It returns the option that gives it to the build.
+func (j *java) licence() string {
+	const key = "VAADIN_OFFLINE_KEY"
+	name := j.inSource(`com\.vaadin\.flow\.component\.(?:board|charts|crud|dashboard|gridpro|map|richtexteditor|spreadsheet)\.`)
+	if name == "" {
+		return ""
+	}
+	j.require(key)
+	j.check("%s uses a commercial part of Vaadin, so the build needs your licence key for servers in %s", name, key)
+	return "--mount=type=secret,id=" + key + ",env=" + key + " "
 }
 
 const javaUser = "ENV JAVA_TOOL_OPTIONS=-XX:MaxRAMPercentage=75\nUSER 1000\n"

@@ -42,8 +42,9 @@ func (n *node) needs() {
 		!slices.ContainsFunc(found, func(d driver) bool { return isSQL(d.kind) }) {
 		n.check("%s reaches only the databases of its maker: set the address of one, or use another driver",
 			hostedDrivers[at])
-		n.compose.resources = nil
+		n.compose.resources, n.outside = nil, true
 	}
+	n.outside = n.outside || uses("@supabase/supabase-js") || uses("@supabase/ssr")
 	n.databases(found)
 	n.variables()
 	n.packageVariables()

@@ -23,6 +23,9 @@ func (l *detector) unfit() string {
 	if why := l.outgrown(); why != "" {
 		return why
 	}
+	if base := aptFails(l.code(d.file)); base != "" && l.isPlain() {
+		return "installs packages on " + base + ", whose Debian has ended"
+	}
 	if slices.ContainsFunc(l.platforms, func(e *elsewhere) bool { return e.docker && e.command("web") != "" }) {
 		return ""
 	}
@@ -58,6 +61,9 @@ func (l *detector) outgrown() string {
 		if needs := find(c.needs, l.code(l.glob(strings.Fields(c.files)...)...)); needs != "" && older(has, needs) {
 			return "has " + c.language + " " + has + " for a source that needs " + needs
 		}
+		if c.language == "Go" && older(has, "1.13") && l.has("go.mod") && !l.has("vendor") {
+			return "has Go " + has + ", which does not know the proxy for modules"
+		}
 	}
 	return ""
 }
@@ -67,7 +73,7 @@ func (l *detector) outgrown() string {
 func (l *detector) isPlain() bool {
 	const usual = `^(?:-.*|build-(?:essential|base)|g?cc|g\+\+|make|git|curl|bash|tzdata|ca-certificates|openssl|libssl.*|` +
 		`pkg-?config|musl-dev|libc6?-.*|libffi-dev|python.*|node-gyp|libpq.*|postgresql.*|.*mysql.*|.*mariadb.*|netcat.*|` +
-		`libstdc.*|libncurses.*|locales|nodejs|npm)$`
+		`libstdc.*|libncurses.*|(?:lib)?sqlite.*|locales|nodejs|npm)$`
 	text := strings.ReplaceAll(l.code(l.own.file), "\\\n", " ")
 	for _, names := range findAll(`(?:apt(?:-get)?|apk)(?: -\S+)* (?:install|add) ([^&;\n]*)`, text) {
 		if slices.ContainsFunc(strings.Fields(names), func(name string) bool { return !matches(usual, name) }) {

@@ -124,11 +124,15 @@ type detector struct {
 	// env has the variables of the manifest, and uses what is known of those that the app may read.
 	env  map[string]variable
 	uses map[string]*use
+	// sampled are the variables that have the value of an example, as KEY=value.
+	sampled []string
 	// dotenv are the files with variables that the image gets.
 	dotenv []string
 	// wired says that the app finds its database, and sqlite that it keeps its data in a file.
 	wired, sqlite bool
 	sqliteKept    bool // that file is in a volume
+	// outside says that its database for SQL is not in the rack.
+	outside bool
 	// ownSettings says that ours win over what the settings of the app say about its database.
 	ownSettings bool
 	// ownTables says that its framework takes care of the tables.
@@ -259,6 +263,7 @@ func (l *detector) propose() (*Proposal, error) {
 	l.keepFiles()
 	l.fillVariables()
 	l.patchDatabase()
+	l.connectByDriver()
 	if l.own != nil {
 		l.ownPort(s)
 	} else if err := s.image(); err != nil {
@@ -386,7 +391,10 @@ func (unknown) port() (int, string) { return 0, "" }
 // finish puts together what was decided.
 func (l *detector) finish() {
 	web := &l.Services[0]
-	if web.Listens = web.Listens && web.Health == "" && web.Port != 0; web.Listens {
+	if name := l.callsItself(web.Health); name != "" {
+		web.Health, web.Listens = "", true
+		l.decide("health checks only connect", name+" calls the public address, which waits for them")
+	} else if web.Listens = web.Listens && web.Health == "" && web.Port != 0; web.Listens {
 		l.decide("health checks only connect", "no page at / found")
 	}
 	if web.Port == 0 {
@@ -395,6 +403,7 @@ func (l *detector) finish() {
 	if day := l.packagesBefore(); day != "" && strings.Contains(l.Dockerfile, day) {
 		l.decide("packages from before "+day, "the last commit, and no lock file")
 	}
+	l.fitDebian()
 	l.checkDatabase()
 	l.checkRedis()
 	l.checkFrontends()

@@ -39,7 +39,11 @@ func (p *python) alchemy() {
 		p.sqliteKept = true
 		p.keep("instance", "/app/instance", "SQLite", name) // Flask-SQLAlchemy puts it there
 	}
+	if command := find(`\bflask (\w+)`, p.ownStart()); command != "" { // a command of the app may run the migrations
+		p.ownTables = p.mentions(`(?m)^def `+command+`\(.*\n(?:[ \t].*\n|\n)*?[ \t]+upgrade\(`, ".py")
+	}
 	switch {
+	case p.ownTables:
 	case p.list.has("flask-migrate") && p.has("migrations/versions") && p.object != "":
 		p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), from)
 		p.migrate("flask db upgrade", "migrations")

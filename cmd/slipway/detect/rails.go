@@ -27,6 +27,11 @@ func (r *ruby) rails() {
 	r.railsWorker(production)
 }
 
+// task returns the command for a task. Before version 5, only Rake runs these.
+func (r *ruby) task(name string) string {
+	return "bundle exec " + cmp.Or(when(older(r.locked("railties"), "5"), "rake"), "rails") + " " + name
+}
+
 // railsSecrets asks for the key of the credentials if the app cannot start without it.
 func (r *ruby) railsSecrets(production string) {
 	encrypted := r.which("config/credentials.yml.enc", "config/credentials/production.yml.enc") != ""
@@ -67,7 +72,7 @@ func (r *ruby) railsDatabase() {
 	prepare := "bundle exec rails db:prepare"
 	samples := matches(`Faker|FactoryBot`, r.code("db/seeds.rb")) // db:prepare would run them, without their gems
 	if samples && !r.uses("solid_queue") || older(r.locked("railties"), "6") {
-		prepare = "bundle exec " + cmp.Or(when(older(r.locked("railties"), "5"), "rake"), "rails") + " db:migrate"
+		prepare = r.task("db:migrate")
 	}
 	if r.database() == nil {
 		if r.sqlite {
@@ -125,7 +130,7 @@ func (r *ruby) railsWorker(production string) {
 	case r.uses("good_job"):
 		r.work("worker", "bundle exec good_job start", "good_job in Gemfile")
 	case r.uses("delayed_job_active_record"):
-		r.work("worker", "bundle exec rails jobs:work", "delayed_job in Gemfile")
+		r.work("worker", r.task("jobs:work"), "delayed_job in Gemfile")
 	case !r.uses("solid_queue") || !r.has("bin/jobs") && !strings.Contains(production, "solid_queue"):
 	case r.database() == nil && strings.Contains(r.code("config/puma.rb"), "SOLID_QUEUE_IN_PUMA"):
 		r.set("SOLID_QUEUE_IN_PUMA", "true", "solid_queue with SQLite")
@@ -147,7 +152,7 @@ func (r *ruby) railsBuild() string {
 		r.about("SECRET_KEY_BASE", "Rails").read = true
 		r.about("RAILS_MASTER_KEY", "Rails").read = true
 		build += r.buildStep(when(!r.env["SECRET_KEY_BASE"].generated, "SECRET_KEY_BASE=unused ") +
-			"bundle exec rails assets:precompile")
+			r.task("assets:precompile"))
 	}
 	return build + "RUN mkdir -p db log storage tmp/pids && chown -R 1000 db log storage tmp Gemfile*\n"
 }

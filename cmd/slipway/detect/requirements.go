@@ -41,6 +41,12 @@ func (l *detector) readRequirements() (*requirements, error) {
 	poetry := project.all("tool", "poetry", "dependencies")
 	list := l.which("requirements/prod*.txt", "requirements[-_]prod*.txt", "requirements.txt", "requirements/base.txt",
 		"requirement.txt", "Requirements.txt")
+	if l.own != nil { // the image has the packages that it installs
+		named := find(`pip3? install .*?(?:-r|--requirement)[ =]+([\w./-]+)`, l.code(l.own.file))
+		if named = path.Clean(named); l.read(named) != "" {
+			list = named
+		}
+	}
 	switch {
 	case l.has("uv.lock") && project != nil:
 		r.tool, r.file = "uv", "uv.lock"

@@ -48,13 +48,37 @@ func mountPath(volume string) string { return volume[strings.Index(volume, ":")+
 const sqliteFile = `(?:sqlite3?\.(?:connect|Open)\(|\.Open\("sqlite3?", *|Database(?:Sync)?\(|Connection::open\(|UseSqlite\(|` +
 	`storage: *|filename: *|["']sqlite:///["'] *\+ *)(.*)|["']sqlite(?:\+\w+)?://(/[\w.].*)`
 
-// linkSQLite returns the steps for an app that has the path of its database in its source: a link there leads into a
-// volume, which starts with the file of the source if there is one.
+// linkSQLite returns the steps for an app that has the path of its database in its source: its directory is a
+// volume, or a link there leads into one. The volume starts with the file of the source if there is one.
 func (l *detector) linkSQLite(endings ...string) (steps string) {
 	if !l.sqlite || l.database() != nil || l.sqliteKept {
 		return ""
 	}
-	var files []string
+	files, from := l.sqliteFiles(endings)
+	if l.sqliteKept = len(files) > 0; !l.sqliteKept {
+		return "" // checkDatabase says so
+	}
+	l.checkOtherSQLite(files, endings)
+	for _, file := range files {
+		if l.keepDirectory(file, files, from[file]) {
+			continue
+		}
+		l.keepSQLite(from[file])
+		to := path.Join(dataDir, strings.ReplaceAll(strings.TrimLeft(file, "./"), "/", "-"))
+		steps += "RUN mkdir -p " + dataDir + " " + path.Dir(file) + " && if [ -f " + file + " ]; then mv " + file + " " + to +
+			"; fi && ln -s " + to + " " + file + "\n"
+	}
+	return steps
+}
+
+// sqliteFiles returns the files of SQLite whose paths are plain, and what shows each.
+func (l *detector) sqliteFiles(endings []string) (files []string, from map[string]string) {
+	from = map[string]string{}
+	add := func(file, source string) {
+		if !slices.Contains(files, file) {
+			files, from[file] = append(files, file), source
+		}
+	}
 	for name, text := range l.sources(endings...) {
 		// For Flask, the path is below the directory of the app's module.
 		known := !strings.Contains(text, "SQLALCHEMY_DATABASE_URI") ||
@@ -63,8 +87,8 @@ func (l *detector) linkSQLite(endings ...string) (steps string) {
 			if rest, isURL := strings.CutPrefix(expression, "/"); isURL {
 				expression = when(known, `"`+rest)
 			}
-			if file := l.place(name, expression); matches(`\.(?:db|sqlite3?)$`, file) && !slices.Contains(files, file) {
-				files, l.sqliteKept = append(files, file), l.keepSQLite(file+" in "+name)
+			if file := l.place(name, expression); matches(`\.(?:db|sqlite3?)$`, file) {
+				add(file, file+" in "+name)
 			}
 		}
 	}
@@ -72,23 +96,23 @@ func (l *detector) linkSQLite(endings ...string) (steps string) {
 		file, inside := strings.CutPrefix(name, strings.TrimPrefix(l.origin+"/", "./"))
 		if inside && !slices.ContainsFunc(files, func(known string) bool { return path.Base(known) == path.Base(file) }) &&
 			l.inSource(`["'/]`+regexp.QuoteMeta(path.Base(file))+`["'?]`) != "" {
-			files, l.sqliteKept = append(files, file), l.keepSQLite(name)
+			add(file, name)
 		}
 	}
 	if len(files) == 0 && !slices.Contains(endings, ".py") && !slices.Contains(endings, ".js") {
-		files = l.sqliteTexts(endings)
+		l.sqliteTexts(endings, add)
 	}
-	for _, file := range files {
-		to := path.Join(dataDir, strings.ReplaceAll(strings.TrimLeft(file, "./"), "/", "-"))
-		steps += "RUN mkdir -p " + dataDir + " " + path.Dir(file) + " && if [ -f " + file + " ]; then mv " + file + " " + to +
-			"; fi && ln -s " + to + " " + file + "\n"
+	for name, text := range l.sources(endings...) {
+		for _, file := range sqliteStores(when(len(files) > 0, text)) {
+			add(file, file+" in "+name)
+		}
 	}
-	return steps
+	return files, from
 }
 
-// sqliteTexts returns the files of SQLite that a source or its settings name in a text of their own, and keeps them.
+// sqliteTexts adds the files of SQLite that a source or its settings name in a text of their own.
 // It is for languages whose programs take such a path from their working directory.
-func (l *detector) sqliteTexts(endings []string) (files []string) {
+func (l *detector) sqliteTexts(endings []string, add func(file, from string)) {
 	const file = `(?:["']|: +)(?:sqlite3?:(?://)?|file:|Data ?Source=|Filename=)?([\w.][\w./-]*\.(?:db|sqlite3?))(?:[?;"']|\s*$)`
 	names := l.settingsFiles()
 	for name := range l.sources(endings...) {
@@ -97,13 +121,11 @@ func (l *detector) sqliteTexts(endings []string) (files []string) {
 	for _, name := range names {
 		for line := range strings.Lines(l.code(name)) {
 			found := path.Clean(find(file, line))
-			if found != "." && !matches(`(?i)test|join|combine|expand_path|format|printf|suffix|\+|: +\w+\.db\b`, line) &&
-				!slices.Contains(files, found) {
-				files, l.sqliteKept = append(files, found), l.keepSQLite(found+" in "+name)
+			if found != "." && !matches(`(?i)test|join|combine|expand_path|format|printf|suffix|\+|: +\w+\.db\b`, line) {
+				add(found, found+" in "+name)
 			}
 		}
 	}
-	return files
 }
 
 // sqliteHints returns the files of SQLite that the source has, or that .gitignore names with their directory.

@@ -8,10 +8,38 @@ import (
 	"strings"
 )
 
+// usesTables matches a query, or a model of a library that does not make its table unasked.
+const usesTables = `(?i:\b(?:select [\w*, .]+ from|insert into|delete from) ["\w])|\(db\.Model\)|__tablename__|table=True|` +
+	`@Entity\b|\b(?:pg|mysql|sqlite)Table\(|\bDbSet<|\bgorm\.Model\b|sequelize\.define\(|\bDataTypes\.|\btable! *\{|` +
+	`\.(?:selectFrom|insertInto)\(|\bknex\(["']|(?m:^\s*schema "\w+" do)|< (?:ActiveRecord::Base|Sequel::Model)|` +
+	`(?m:^model \w+ \{)|supabase\s*\.from\(`
+
+// seesToTables reports whether something makes the tables, or a check already says that nothing does.
+func (l *detector) seesToTables() bool {
+	named := slices.ContainsFunc(l.Checks, func(text string) bool { return strings.Contains(text, "starts empty") })
+	return named || l.ownTables || l.migrates() || l.makesTables()
+}
+
+// checkOtherTables is checkTables for SQLite, and for a database outside the rack. That may have tables and data
+// already, so nothing is run there unasked.
+func (l *detector) checkOtherTables() {
+	if !l.outside && !l.sqlite || l.pages || l.seesToTables() {
+		return
+	}
+	shipped := slices.ContainsFunc(l.sqliteHints(), l.has)
+	if !l.outside && (shipped || l.inSource(`(?i)create table|createTable|create_table|executescript`) != "") {
+		return
+	}
+	name, _ := l.search(`(?i)create table`, ".sql")
+	if name = cmp.Or(name, l.inSource(usesTables)); name != "" {
+		l.check("a new database starts empty, and nothing makes the tables of %s: add the command that does to web in "+
+			"slipway.yml, as hooks: {before-promote: COMMAND}%s", name, when(l.outside, ", or make them before you deploy"))
+	}
+}
+
 // checkTables says if nothing makes the tables of the database.
 func (l *detector) checkTables() {
-	named := slices.ContainsFunc(l.Checks, func(text string) bool { return strings.Contains(text, "starts empty") })
-	if named || l.ownTables || l.migrates() || l.makesTables() {
+	if l.seesToTables() {
 		return
 	}
 	if l.firstScript() {
@@ -30,8 +58,7 @@ func (l *detector) checkTables() {
 			return
 		}
 	}
-	if name := l.inSource(`(?i)\b(?:select [\w*, .]+ from|insert into) \w|\(db\.Model\)|__tablename__|@Entity\b`); name != "" &&
-		l.own == nil {
+	if name := l.inSource(usesTables); name != "" {
 		l.check("the database starts empty, and no file makes the tables that %s uses: make them after the first "+
 			"deployment, with slipway resources import or a command of the app", name)
 	}
@@ -62,10 +89,13 @@ func (l *detector) firstScript() bool {
 // makesTables reports whether the app makes its tables when it starts. Programs and scripts beside it do not count.
 func (l *detector) makesTables() bool {
 	const makes = `(?i)migrate(?:async)?\w*[!(]|migrat\w+\.(?:up|run|new|latest)|goose\.up|create table if not|create_all|` +
-		`(?-i:\.sync\()|synchronize: *[^f\s]|migrationsRun: *true|EnsureCreated|run_pending|flyway|liquibase|ddl-auto|sql\.init|Schema\.Create|generate_schemas`
+		`(?-i:\.sync\()|synchronize: *[^f\s]|migrationsRun: *true|EnsureCreated|run_pending|flyway|liquibase|` +
+		`ddl-auto\W+(?:\w+:)?(?:update|create)|sql\.init|Schema\.Create|generate_schemas`
+	// These only look like it.
+	const others = `= Migrate\(|\bMigrate\(app, *db|(?i:glob|mkdirp|rimraf|resolve|which|spawn)\.sync\(`
 	for name, text := range l.sources(slices.Concat(codeEndings, []string{".xml", ".gradle", ".kts"})...) {
 		if !matches(`(?i)\.\w*tests?/|(?:^|/)(?:cmd/\w*(?:migrat|seed)\w*|scripts?|migrations?|tools|bin)/|^migrate/`, name) &&
-			matches(makes, text) && !l.standsAlone(name) {
+			matches(makes, text) && matches(makes, compiled(others).ReplaceAllString(text, "")) && !l.standsAlone(name) {
 			return true
 		}
 	}

@@ -2,7 +2,6 @@ package detect
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -17,10 +16,6 @@ const (
 		`(?s:MultipartFile.*(?:transferTo|Files\.(?:copy|write))\()|(?m:^\s*storage :file)|has_attached_file|` +
 		`(?s:(?i:multipart|busboy|upload).*createWriteStream\()|` +
 		`(?s:(?:IFormFile|WebRootPath).*(?:FileMode\.Create|File\.(?:Create|WriteAll)))|consume_uploaded_entries`
-	// writesFiles matches a source that writes any file, also by a database that lives in one.
-	writesFiles = `\bwriteFile(?:Sync)?\(|["'](?:lowdb|nedb|@seald-io/nedb|level|node-json-db)\b|\bopen\([^()]*, *["'][wa]b?\+?["']|` +
-		`TinyDB\(|shelve\.open|(?:os|ioutil)\.(?:WriteFile|Create)\(|\b(?:b?bolt|badger|leveldb|buntdb|storm)\.Open\w*\(|` +
-		`file_put_contents\(|\bFile\.(?:write|WriteAll\w+)\(|Files\.write\w*\(|fs::write\(|File::create\(|sled::open|LiteDatabase\(`
 	// uploadsSetting matches where any source says which directory gets them, and uploadsTo where one that saves them
 	// does. The group begins with the expression.
 	uploadsSetting = `(?i:upload\w*(?:dir|folder|path|dest)\w*)["'\]]* :?=\s*(.*)`
@@ -63,7 +58,7 @@ func (l *detector) place(file, expression string) string {
 	return name
 }
 
-// keepFiles gives a volume to each directory that the app saves uploads in. If it writes files and nothing says
+// keepFiles gives a volume to each directory that the app saves uploads in. If nothing says
 // where, a check does.
 func (l *detector) keepFiles() {
 	if l.pages {
@@ -77,24 +72,16 @@ func (l *detector) keepFiles() {
 	kept := false
 	for _, d := range l.uploadDirs(cmp.Or(saver, writer), saver != "") {
 		if root != "" && !l.ownKeeps(path.Join(root, d[0])) {
-			name := "uploads"
-			for i := 2; slices.ContainsFunc(l.web.Volumes, func(v string) bool { return strings.HasPrefix(v, name+":") }); i++ {
-				name = fmt.Sprint("uploads-", i)
-			}
-			l.keep(name, path.Join(root, d[0]), "uploads", d[1])
+			l.keep(l.volumeName("uploads"), path.Join(root, d[0]), "uploads", d[1])
 			kept = true
 		}
 	}
 	declared := l.own != nil && len(l.web.Volumes)+len(l.own.volumes)+len(l.run.mounts) > 0
-	switch {
-	case kept || declared:
-	case saver != "" && !l.keeps("/media") && !l.keeps("/uploads"):
+	if saver != "" && !kept && !declared && !l.keeps("/media") && !l.keeps("/uploads") {
 		l.check("%s saves uploads, which end with the process: add their directory under volumes in slipway.yml, and "+
 			"let the user of the image write there", saver)
-	case writer != "" && len(l.web.Volumes) == 0 && l.database() == nil && l.resource("mongodb") == nil && !l.sqlite:
-		l.check("%s writes files, which end with the process: if they are the data of the app, add their directory "+
-			"under volumes in slipway.yml", writer)
 	}
+	l.keepWritten()
 }
 
 // ownKeeps reports whether the app's own image will get a volume that has a directory.

@@ -52,6 +52,7 @@ const (
 		`DEV_\w+|\w+_DEV|(?:NEXT_PUBLIC_)?VERCEL\w*|(?:NETLIFY|RENDER|RAILWAY|FLY|HEROKU|NODE|NPM|RUST|BUNDLE|RAILS|VITEST|JEST|` +
 		`PYTHON|COMPOSE|DOCKER|GITHUB_ACTION|NEXT_RUNTIME|GIN_MODE|CARGO|PGADMIN|FLASK)\w*|` +
 		`(?:GITHUB_)?CODESPACE\w+|WEBSITE_HOSTNAME|K_(?:SERVICE|REVISION)|GAE_\w+|` +
+		`PRIMARY_REGION|REMIX_DEV_\w+|` +
 		`CI_\w+|HOSTNAME|SYSTEMROOT|APPDATA|HTTPS?_PROXY|REQUEST_(?:URI|PATH|METHOD)|REDIRECT_HTTP\w+|RELEASE_NAME|SCRIPT_NAME|REMOTE_ADDR|HTTPS|HTTP_(?:X_\w+|CF_\w+|USER_AGENT|AUTHORIZATION|REFERER|ACCEPT\w*))$`
 	// ownSecret is one that nobody but the app has to know.
 	ownSecret = `^(?:(?:APP|DJANGO|FLASK|AUTH|NEXTAUTH|BETTER_AUTH|PAYLOAD|HMAC|TOKEN|GUARDIAN|DEVISE|ACCESS|REFRESH|` +
@@ -83,7 +84,7 @@ func (l *detector) fillVariables() {
 		if value := platformAddresses[name]; value != "" && !l.pages {
 			l.set(name, value, u.from)
 		}
-		insists := u.strict && matches(`^(?:FLY|HEROKU|RENDER|RAILWAY)_`, name) // on being at another platform
+		insists := u.strict && matches(`^(?:FLY|HEROKU|RENDER|RAILWAY)_|^PRIMARY_REGION$`, name) // on another platform
 		if _, known := l.env[name]; known || matches(ambient, name) && !insists ||
 			name == "HTTP_HOST" && l.has("composer.json") {
 			continue
@@ -100,6 +101,10 @@ func (l *detector) fillVariables() {
 		default:
 			others = append(others, name)
 		}
+	}
+	if len(l.sampled) > 0 {
+		l.check("these values are from an example, and may be meant for tests; change those that are in slipway.yml: %s",
+			strings.Join(l.sampled, ", "))
 	}
 	if len(needed) > 0 {
 		l.check("these variables have no default, or one for localhost, so what uses them fails until you set them with "+
@@ -168,6 +173,8 @@ func (l *detector) fill(name string, u *use) bool {
 	case matches(`(?:^|_)(?:DB|DATABASE)_(?:DIALECT|TYPE|DRIVER)$`, name) && l.database() != nil && u.read &&
 		(example == "" && u.bare || isSQL(example) && !l.databaseIs(family(example))):
 		l.set(name, family(l.database().Type), u.from)
+	case matches(`^(?:SERVER_NAME|(?:APP|SITE)_DOMAIN)$`, name) && u.strict && !l.has("composer.json"):
+		l.set(name, ownHost, u.from)
 	case matches(`CSRF_TRUSTED_ORIGINS$`, name):
 		l.set(name, ownURL, u.from)
 	case matches(`^(?:(?:APP|SERVER|HTTP|LISTEN|BIND)_)?HOST$`, name):
@@ -215,6 +222,7 @@ func (l *detector) takeExample(name string, u *use) bool {
 		u.fallback = u.example
 	case usable:
 		l.set(name, literal(u.example), u.from)
+		l.sampled = append(l.sampled, name+"="+u.example)
 	case u.strict || built && u.read && (u.bare || nearby) && matches(`(?:URL|URI|API|HOST|ENDPOINT)$`, name):
 		l.require(name)
 	default:

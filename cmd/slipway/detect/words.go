@@ -2,6 +2,7 @@ package detect
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -55,6 +56,14 @@ func when(holds bool, text string) string {
 		return text
 	}
 	return ""
+}
+
+// some returns the first of some things that are said of files, and the number of the others.
+func some(files []string) string {
+	if len(files) > 3 {
+		return fmt.Sprintf("%s, and %d more files", strings.Join(files[:3], ", "), len(files)-3)
+	}
+	return strings.Join(files, ", ")
 }
 
 // list returns words as the list of a CMD.
