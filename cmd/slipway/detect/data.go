@@ -13,7 +13,7 @@ import (
 const (
 	// writesFiles matches a source that writes any file, also by a database that lives in one.
 	writesFiles = `\b(?:write|append)File(?:Sync)?\(|\b(?:writeJson(?:Sync)?|Bun\.write|JSONFile\w*|FileSync)\(|` +
-		`["'](?:lowdb|nedb|@seald-io/nedb|level|node-json-db|node-persist|lokijs|pouchdb|@electric-sql/pglite)\b|` +
+		`["'](?:lowdb|nedb|@seald-io/nedb|node-json-db|node-persist|lokijs|pouchdb|@electric-sql/pglite)\b|new Level\(|` +
 		`\bf?open\([^()]*, *(?:mode=)?["'][wa]b?\+?["']|\.write_(?:text|bytes)\(|TinyDB\(|shelve\.open|PersistentClient\(|` +
 		`(?:os|ioutil)\.(?:WriteFile|Create)\(|os\.O_CREATE|\b(?:b?bolt|badger|leveldb|buntdb|storm|pebble)\.Open\w*\(|` +
 		`file_put_contents\(|\bFile\.(?:write|(?:Write|Append)All\w+)\(|(?:PStore|YAML::Store)\.new|Files\.write\w*\(|` +
@@ -85,7 +85,7 @@ func (l *detector) volumeName(stem string) string {
 func (l *detector) checkWritten() {
 	var writers []string
 	for name, text := range l.sources(programEndings...) {
-		if !inProduction(name) {
+		if !inProduction(name) || matches(`^remix\.init/|/Installer\.php$`, name) { // these run once, for a new project
 			continue
 		}
 		if matches(sessionFiles, text) || strings.Contains(text, "connect-sqlite3") && !l.keepsStore(text) {

@@ -58,7 +58,7 @@ func (l *detector) checkTables() {
 			return
 		}
 	}
-	if name := l.inSource(usesTables); name != "" {
+	if name := l.inSource(usesTables); name != "" && !matches(`(?i)create table`, l.code(name)) {
 		l.check("the database starts empty, and no file makes the tables that %s uses: make them after the first "+
 			"deployment, with slipway resources import or a command of the app", name)
 	}
