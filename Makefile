@@ -216,7 +216,7 @@ init: install
 ## real: WordPress and Redmine from manifests, and WordPress, Gitea and Mailman from Compose files: installed, used,
 ##     upgraded under requests and restored. The first two come back from a bucket of MinIO. It and Gitea are from conda-forge
 MINIO = $(CURDIR)/bin/tools/minio/bin/minio
-real: node $(MINIO) bin/tools/gitea/1.25.4 bin/tools/gitea/1.25.5
+real: node browser $(MINIO) bin/tools/gitea/1.25.4 bin/tools/gitea/1.25.5
 	@scripts/install.sh mmdebstrap
 	$(GO) test -vet=off -count=1 -timeout 60m -v ./e2e/real -args -all -minio '$(MINIO)' -gitea '$(CURDIR)/bin/tools/gitea'
 

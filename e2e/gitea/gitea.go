@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -76,6 +77,8 @@ func Start(t *testing.T, program string, more ...string) *Server {
 			t.Fatalf("gitea %s: %v\n%s", args, err, out)
 		}
 	}
+	runtime.LockOSThread() // a Pdeathsig is tied to this thread, and work in a namespace ends the thread that it gets
+	t.Cleanup(runtime.UnlockOSThread)
 	web := s.command("web")
 	s.must(web.Start())
 	t.Cleanup(func() { _, _ = syscall.Kill(-web.Process.Pid, syscall.SIGKILL), web.Wait() })

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -32,6 +33,8 @@ func startMinIO(t *testing.T) rig.Bucket {
 	server.Env = append(os.Environ(), "MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
 		"MINIO_ROOT_USER="+b.AccessKey, "MINIO_ROOT_PASSWORD="+b.SecretKey)
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	runtime.LockOSThread() // a Pdeathsig is tied to this thread, and work in a namespace ends the thread that it gets
+	t.Cleanup(runtime.UnlockOSThread)
 	must(t, server.Start())
 	t.Cleanup(func() { _, _ = server.Process.Kill(), server.Wait() })
 	client, err := minio.New(addr, &minio.Options{Creds: credentials.NewStaticV4(b.AccessKey, b.SecretKey, ""), MaxRetries: 1})

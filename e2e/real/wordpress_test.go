@@ -39,8 +39,10 @@ func TestWordPress(t *testing.T) {
 	latest := writePost(blog, "After the restore", time.Now())
 	blog.isWell()
 
+	written := time.Now().Truncate(time.Second)
 	blog.typed("volumes", "backup")
 	blog.typed("resources", "backup", "database")
+	blog.AwaitBucket(written) // a backup gets there after its command has ended
 	blog.comesBack()
 	reader.open(latest).shows("After the restore")
 	reader.open(post).shows(title)
