@@ -174,14 +174,14 @@ func (h *Host) send(ctx context.Context, token, call string, body, into any) err
 }
 
 func (h *Host) refused(answer *http.Response, token string) error {
-	if wait := waitOf(answer); wait > 0 {
+	var said struct{ Message string }
+	_ = json.NewDecoder(io.LimitReader(answer.Body, 4<<10)).Decode(&said) // the status says enough
+	if wait := waitOf(answer, said.Message); wait > 0 {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.limited = time.Now().Add(min(wait, time.Hour))
 		return h.limitError(h.limited)
 	}
-	var said struct{ Message string }
-	_ = json.NewDecoder(io.LimitReader(answer.Body, 4<<10)).Decode(&said) // the status says enough
 	return &refusal{answer.StatusCode, strings.TrimSpace(fmt.Sprintf("%s answers %d %s", h.URL, answer.StatusCode,
 		line(strings.ReplaceAll(said.Message, token, "…"))))}
 }
@@ -191,7 +191,7 @@ func (h *Host) limitError(until time.Time) error {
 }
 
 // waitOf returns how long an answer tells the rack to wait; 0 if it is not about a rate limit.
-func waitOf(answer *http.Response) time.Duration {
+func waitOf(answer *http.Response, message string) time.Duration {
 	if seconds, err := strconv.ParseInt(answer.Header.Get("Retry-After"), 10, 32); err == nil {
 		return time.Duration(max(seconds, 1)) * time.Second
 	}
@@ -199,7 +199,8 @@ func waitOf(answer *http.Response) time.Duration {
 		answer.Header.Get("X-RateLimit-Remaining") == "0" {
 		return max(time.Until(time.Unix(reset, 0)), time.Second)
 	}
-	if answer.StatusCode == http.StatusTooManyRequests {
+	secondary := answer.StatusCode == http.StatusForbidden && strings.Contains(message, "secondary rate limit") // GitHub
+	if secondary || answer.StatusCode == http.StatusTooManyRequests {
 		return time.Minute
 	}
 	return 0
