@@ -11,7 +11,8 @@ import (
 func TestFollowsItsLoad(t *testing.T) {
 	t.Parallel()
 	r := start(t)
-	r.scale = "      min: 1\n      max: 3\n      cpu: 50\n      memory: 64\n      targets:\n        cpu: 50\n"
+	// Beside other racks, a process may get less than the 50m that it reserves. With this target, 12m ask for three copies.
+	r.scale = "      min: 1\n      max: 3\n      cpu: 50\n      memory: 64\n      targets:\n        cpu: 10\n"
 	r.Must("deploy", r.source("shop", 1, ""), "-a", "shop")
 	answer, err := r.client().Get(r.url("shop") + "/work")
 	if err != nil {

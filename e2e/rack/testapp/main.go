@@ -89,7 +89,7 @@ func handler(version string) http.Handler {
 		os.Exit(code)
 	})
 	mux.HandleFunc("/eat", func(http.ResponseWriter, *http.Request) { eat() })
-	mux.HandleFunc("/work", func(http.ResponseWriter, *http.Request) { go work(2 * time.Minute) })
+	mux.HandleFunc("/work", func(http.ResponseWriter, *http.Request) { go work(10 * time.Second) })
 	mux.HandleFunc("/say", func(_ http.ResponseWriter, r *http.Request) { fmt.Println(r.URL.Query().Get("text")) })
 	mux.HandleFunc("/resolve", func(w http.ResponseWriter, r *http.Request) {
 		addrs, err := net.DefaultResolver.LookupHost(r.Context(), r.URL.Query().Get("name"))
@@ -247,10 +247,17 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// work uses about a fifth of a CPU for a while.
-func work(span time.Duration) {
-	for began := time.Now(); time.Since(began) < span; time.Sleep(40 * time.Millisecond) {
-		for busy := time.Now(); time.Since(busy) < 10*time.Millisecond; {
+// work uses a tenth of a CPU, until it has used an amount of CPU time. A busy machine gives it less, and for longer.
+func work(amount time.Duration) {
+	for end := cpuTime() + amount; cpuTime() < end; time.Sleep(90 * time.Millisecond) {
+		for pause := cpuTime() + 10*time.Millisecond; cpuTime() < pause; {
 		}
 	}
+}
+
+// cpuTime returns what the process has used.
+func cpuTime() time.Duration {
+	var used syscall.Rusage
+	syscall.Getrusage(syscall.RUSAGE_SELF, &used) // fails only for other arguments
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
