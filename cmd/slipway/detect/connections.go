@@ -103,7 +103,7 @@ const goMySQL = "${DATABASE_USER}:${DATABASE_PASS}@tcp(${DATABASE_HOST}:${DATABA
 // databaseAddress returns the address of the database in the form that an example has, or that the driver wants.
 func (l *detector) databaseAddress(scheme, example string) string {
 	switch {
-	case scheme == "jdbc":
+	case scheme == "jdbc", scheme == "" && l.which("pom.xml", "build.gradle*") != "" && !l.reads("DATABASE_URL"):
 		return jdbcURL(l.database().Type)
 	case l.has("go.mod") && l.databaseIs("mysql") && scheme != "mysql":
 		return goMySQL

@@ -17,7 +17,8 @@ const (
 type dotnet struct {
 	*detector
 
-	project string // the file of the project that serves
+	project  string // the file of the project that serves
+	migrated string // that of the one with the migrations, if it is in a directory
 }
 
 func openDotnet(l *detector) (stack, error) {
@@ -28,7 +29,7 @@ func openDotnet(l *detector) (stack, error) {
 		}
 	}
 	if name, _ := l.search(`Sdk\.BlazorWebAssembly`, ".csproj"); len(projects) == 0 && name != "" {
-		return site{l, (&dotnet{l, name}).blazor}, nil
+		return site{l, (&dotnet{detector: l, project: name}).blazor}, nil
 	}
 	if len(projects) == 0 {
 		return nil, l.notKnown("no project of .NET here is a web server (Microsoft.NET.Sdk.Web)")
@@ -37,7 +38,7 @@ func openDotnet(l *detector) (stack, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dotnet{l, projects[dir]}
+	d := &dotnet{detector: l, project: projects[dir]}
 	if d.version() == "" {
 		return nil, l.notKnown("%s names no version of .NET that runs on Linux (TargetFramework)", d.project)
 	}
@@ -55,7 +56,7 @@ func (d *dotnet) version() string {
 }
 
 const dotnetDrivers = "postgres Npgsql\nmysql Pomelo MySql\nsqlite Sqlite\n" +
-	"sqlserver EntityFrameworkCore.SqlServer Data.SqlClient\nredis StackExchange.Redis StackExchangeRedis"
+	"sqlserver EntityFrameworkCore.SqlServer Data.SqlClient\nmongodb MongoDB\nredis StackExchange.Redis StackExchangeRedis"
 
 func (d *dotnet) needs() {
 	d.decide("ASP.NET Core", d.project)
@@ -73,6 +74,7 @@ func (d *dotnet) needs() {
 		found = called
 	}
 	d.databases(found)
+	d.fillSettingKeys()
 	d.connect()
 	if d.databaseIs("postgres") && d.reads("DATABASE_URL") { // Npgsql takes no URL, so the app takes it apart by hand
 		d.scheme = "postgres"
@@ -105,71 +107,40 @@ func (d *dotnet) keepKeys() {
 
 const dotnetRedis = "${REDIS_HOST}:${REDIS_PORT},password=${REDIS_PASS}"
 
-// connect sets the connection strings that the source asks for.
-func (d *dotnet) connect() {
-	for name, text := range d.sources(".cs", ".fs") {
-		for _, key := range findAll(`Configuration\["(\w*(?i:redis)\w*(?i:connection_?string))"\]`, text) {
-			if d.resource("redis") != nil {
-				d.set(key, dotnetRedis, name)
-			}
-		}
-		for _, key := range d.connectionNames(text) {
-			value := ""
-			switch {
-			case matches(`(?i)redis|cache`, key):
-				value = when(d.resource("redis") != nil, dotnetRedis)
-			case d.database() != nil:
-				d.wired = true
-				value = "Server=${DATABASE_HOST};Port=${DATABASE_PORT};Database=${DATABASE_NAME};User Id=${DATABASE_USER};Password=${DATABASE_PASS}"
-			case d.sqlite && d.keepSQLite(name):
-				d.sqliteKept = true
-				value = "Data Source=" + dataDir + "/" + strings.ToLower(key) + ".db"
-			case !d.hasConnection(key):
-				d.require("ConnectionStrings__" + key)
-			}
-			if value != "" {
-				d.set("ConnectionStrings__"+key, value, name)
-			}
-		}
-	}
-}
-
-// connectionNames returns those of the connection strings that a source reads in production.
-func (d *dotnet) connectionNames(text string) (names []string) {
-	const reads = `(?:GetConnectionString|Add(?:Npgsql|MySql|Sqlite|Redis)\w*(?:<\w+>)?)\((?:connectionName: )?("\w+"|[A-Z][\w.]+)[,)]|` +
-		`"ConnectionStrings:(\w+")|Add\w*(?:DbContext<\w+>|DataSource)\(("\w+")`
-	text = compiled(`(?s)if *\([\w.]+\.IsDevelopment\(\)\)\s*\{[^{}]*\}`).ReplaceAllString(text, "")
-	for _, name := range findAll(reads, text) {
-		if !strings.HasSuffix(name, `"`) {
-			_, name = d.search(`\bstring `+find(`(\w*)$`, name)+` = "(\w+)"`, ".cs")
-		}
-		if name != "" {
-			names = append(names, strings.Trim(name, `"`))
-		}
-	}
-	return names
-}
-
-// hasConnection reports whether the settings have a connection string that is not for a machine of their author.
-func (d *dotnet) hasConnection(key string) bool {
-	dir := path.Dir(d.project)
-	all := find(`"ConnectionStrings"\s*:\s*\{((?:"[^"\n]*"|[^"}])*)`,
-		d.code(path.Join(dir, "appsettings.Production.json"), path.Join(dir, "appsettings.json")))
-	value := find(`(?i)"`+key+`"\s*:\s*"([^"]*)"`, all)
-	return value != "" && !matches(`(?i)`+local+`|localdb|sqlexpress|your|[<{]|(?:server|host|source)=(?:\.|[\w()-]*)[;,\\]`, value)
-}
-
 // migrations runs those of Entity Framework, if the app does not. Its tools make a program of them.
 func (d *dotnet) migrations() {
 	name, _ := d.search(`: Migration\b`, ".cs")
 	switch {
-	case name == "" || d.migrates() || d.mentions(`\.Migrate(?:Async)?\(`, ".cs") || d.inSource(`EnsureCreated`) != "":
-	case d.own == nil && below(name, path.Dir(d.project)) && !older(d.version(), "6") &&
-		matches(`EntityFrameworkCore\.(?:Design|Tools)`, d.code(d.project)):
+	case name == "" || d.migrates() || d.runs(`\.Migrate(?:Async)?\(|EnsureCreated`, 0):
+	case d.own == nil && !older(d.version(), "6") && matches(`EntityFrameworkCore\.(?:Design|Tools)`, d.code(d.project)):
+		for dir := path.Dir(name); dir != "." && d.migrated == ""; dir = path.Dir(dir) {
+			d.migrated = d.which(dir + "/*.csproj")
+		}
 		d.migrate(bundle, path.Dir(name))
 	default:
+		d.lacks = "the tools for the migrations"
 		d.check("the database starts empty, and nothing runs %s: call Database.Migrate() when the app starts", path.Dir(name))
 	}
+}
+
+// runs reports whether production reaches a call. It follows the public methods that have one to their callers.
+func (d *dotnet) runs(call string, depth int) bool {
+	const called = `^(?:Main|Configure\w*|Start\w*|Execute\w*|Invoke\w*|Handle\w*|On[A-Z]\w*)$` // by the framework
+	for name, text := range d.sources(".cs") {
+		if matches(`(?i)tests?/|^tools/`, name) || !matches(call, text) {
+			continue
+		}
+		text = withoutDevelopment(text)
+		for _, at := range compiled(call).FindAllStringIndex(text, -1) {
+			method := find(`(?s).*\b(?:public (?:static |async )*[\w<>]+ (\w+)[(<]|public|private|protected|internal)`,
+				text[:at[0]])
+			if method == "" || depth > 2 || matches(called, method) || matches(`(?:Program|Startup)\.cs$`, name) ||
+				d.runs(`\.`+method+`[(<]`, depth+1) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 const bundle = "./efbundle"
@@ -178,7 +149,8 @@ const bundle = "./efbundle"
 func (d *dotnet) bundleStep() string {
 	return when(d.web.Release == bundle, "RUN --mount=type=cache,target=/root/.nuget/packages "+
 		"dotnet tool install dotnet-ef --tool-path /tools --version '"+d.version()+".*' && \\\n"+
-		"    DOTNET_ROLL_FORWARD=Major /tools/dotnet-ef migrations bundle --project "+commandLine([]string{d.project})+
+		"    DOTNET_ROLL_FORWARD=Major /tools/dotnet-ef migrations bundle "+
+		commandLine([]string{"--project", cmp.Or(d.migrated, d.project), "--startup-project", d.project})+
 		" --output /out/efbundle\n")
 }
 

@@ -41,6 +41,15 @@ func inProduction(name string) bool {
 		`\.config\.\w+$|(?:^|/)(?:gulpfile|gruntfile|setup|fabfile|launchsettings|setupproxy|healthcheck)\.|\.\w*tests?/|compose|^[^/]*\.ya?ml$`, name)
 }
 
+// withoutDevelopment returns a source without the blocks in braces that only developers reach.
+func withoutDevelopment(text string) string {
+	const (
+		condition = `if *\([\w.]*(?:\.IsDevelopment\(\)|(?i:env) *(?:===? *["']dev\w*|!==? *["']prod\w*)["'])\)\s*`
+		block     = `\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\}`
+	)
+	return compiled(condition+block).ReplaceAllString(text, "")
+}
+
 // settingsFiles returns the files with settings that are not code.
 func (l *detector) settingsFiles() (names []string) {
 	for name := range l.sources(".json", ".toml", ".yaml", ".yml", ".properties", ".ini") {
@@ -103,7 +112,7 @@ func (l *detector) checkPlaceholders() {
 		for _, found := range compiled(line).FindAllStringSubmatch(l.code(name), -1) {
 			empty := found[2] == "" && strings.HasSuffix(found[0], `"`) && matches(`(?i)secret|api.?key`, found[1])
 			if (empty || matches(placeholder, found[2])) && !strings.HasPrefix(found[2], "${") &&
-				!matches(`datasource|^password$`, found[1]) {
+				!matches(`datasource|^password$`, found[1]) && !l.overrides(found[1]) {
 				keys = append(keys, found[1])
 			}
 		}

@@ -36,7 +36,7 @@ func openJava(l *detector) (stack, error) {
 			return nil, err
 		}
 	}
-	j.text = compiled(`(?s)<!--.*?-->`).ReplaceAllString(l.code(j.file, when(j.dir != ".", path.Join(j.dir, j.file))), "")
+	j.text = j.builds()
 	if !matches(`org\.springframework\.boot|spring\.boot`, j.text) || strings.Contains(j.text, "io.quarkus") {
 		return openJVM(j)
 	}
@@ -46,20 +46,11 @@ func openJava(l *detector) (stack, error) {
 // settings returns the settings of a profile of Spring as properties; "" is for those that always hold.
 func (j *java) settings(profile string) map[string]string {
 	out := map[string]string{}
-	var flatten func(s *setting)
-	flatten = func(s *setting) {
-		if s != nil && s.scalar != "" {
-			out[s.path] = s.scalar
-		}
-		for _, e := range s.all() {
-			flatten(e)
-		}
-	}
 	name := "application" + when(profile != "", "-"+profile) + ".*"
-	for _, file := range j.glob(path.Join(j.dir, "src/main/resources", name),
-		path.Join(j.dir, "src/main/resources/config", name)) {
+	dir := path.Join(j.dir, "src/main/resources")
+	for _, file := range j.glob(path.Join(dir, name), path.Join(dir, "config", name)) {
 		if path.Ext(file) != ".properties" {
-			flatten(j.loosely(file))
+			j.loosely(file).flatten(out)
 			continue
 		}
 		for _, found := range compiled(`(?m)^[ \t]*([%\w.-]+)[ \t]*[=:][ \t]*(.*)$`).FindAllStringSubmatch(j.code(file), -1) {
@@ -80,7 +71,7 @@ func propertyVariable(name string) string {
 	return strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name))
 }
 
-const javaDrivers = `postgres org.postgresql
+const javaDrivers = `postgres org.postgresql r2dbc-postgresql
 mysql mysql-connector
 mariadb mariadb-java-client
 sqlserver mssql-jdbc
@@ -109,6 +100,11 @@ func (j *java) needs() {
 	j.databases(found)
 	j.connect()
 	j.keepUploads()
+	j.fillKeys(j.settings(""), propertyVariable)
+	j.fillKeys(j.settings(j.profile), propertyVariable)
+	if matches(local, j.property("server.address")) {
+		j.set("SERVER_ADDRESS", "0.0.0.0", "server.address is localhost")
+	}
 	if j.profile != "" {
 		others := slices.DeleteFunc(findAll(`(?:^|,)\s*([\w-]+)`, j.settings("")["spring.profiles.active"]),
 			func(name string) bool {
@@ -130,138 +126,14 @@ func (j *java) needs() {
 	}
 }
 
-// connect tells Spring where its databases are. Variables win over its settings.
-func (j *java) connect() {
-	const from = "Spring Boot"
-	if r := j.database(); r != nil {
-		for _, name := range []string{r.Type, family(r.Type), "postgresql"} {
-			if j.profile == "" && len(j.settings(name)) > 0 && j.databaseIs(family(name)) {
-				j.profile = name
-			}
-		}
-		kind := cmp.Or(when(j.databaseIs("mysql") && strings.Contains(j.text, "mysql-connector"), "mysql"), r.Type)
-		j.wired, j.ownSettings = true, true
-		j.set("SPRING_DATASOURCE_URL", jdbcURL(kind), from)
-		j.set("SPRING_DATASOURCE_USERNAME", "${DATABASE_USER}", from)
-		j.set("SPRING_DATASOURCE_PASSWORD", "${DATABASE_PASS}", from)
-		j.fitSchema(kind)
-	} else if found := compiled(`^(?:\$\{\w+:)?(jdbc:(?:sqlite|h2:file|h2)):[~./\w-]+(;[^}]*)?\}?$`).FindStringSubmatch(
-		j.property("spring.datasource.url")); found != nil && j.keepSQLite("spring.datasource.url") {
-		j.set("SPRING_DATASOURCE_URL", found[1]+":"+dataDir+"/app.db"+found[2], "its file is in the volume")
-	} else if matches(`h2database|hsqldb|sqlite-jdbc`, j.text) {
-		j.check("the data of the embedded database end with the process: add the driver of Postgres, and run slipway init again")
-	}
-	if j.resource("redis") != nil {
-		j.set("SPRING_"+when(!j.isBefore3(), "DATA_")+"REDIS_URL", "${REDIS_URL}",
-			from)
-	}
-	if j.resource("mongodb") != nil {
-		j.set("SPRING_DATA_MONGODB_URI", j.mongoURL(), from)
-		if j.property("spring.data.mongodb.host")+j.property("spring.data.mongodb.port") != "" && j.isBefore3() {
-			j.check("Spring Boot refuses the address of MongoDB beside spring.data.mongodb.host and port: remove these " +
-				"from the settings")
-		}
-	}
-}
-
 // isBefore3 reports whether the app has version 1 or 2 of Spring Boot.
-func (j *java) isBefore3() bool { return matches(`boot\S*\s*(?:<version>|version \S)[12]\.`, j.text) }
+func (j *java) isBefore3() bool { return j.major() == 1 || j.major() == 2 }
 
-// keepUploads moves the directory for uploads into a volume, if a setting names it.
-func (j *java) keepUploads() {
-	for _, name := range sorted(j.settings("")) {
-		if j.own == nil && matches(`(?i)(?:upload|storage)[\w.-]*(?:dir|directory|path|location|folder)$`, name) &&
-			!strings.HasPrefix(name, "spring.") && j.inSource(savesUploads) != "" {
-			j.keep("uploads", "/uploads", "uploads", name+" in the settings")
-			j.set(propertyVariable(name), "/uploads/", "the volume uploads")
-			return
-		}
-	}
-}
-
-// fitSchema makes settings that were written for an embedded database work with one that lasts.
-func (j *java) fitSchema(kind string) {
-	const from = "the settings are for an embedded database"
-	driver := j.property("spring.datasource.driver-class-name") + j.property("spring.datasource.driverClassName")
-	if matches(`h2|hsql`, driver) {
-		j.set("SPRING_DATASOURCE_DRIVER_CLASS_NAME", cmp.Or(when(j.databaseIs("postgres"), "org.postgresql.Driver"),
-			when(kind == "mysql", "com.mysql.cj.jdbc.Driver"), "org.mariadb.jdbc.Driver"), from)
-	}
-	dialect := j.property("spring.jpa.database-platform") + j.property("spring.jpa.properties.hibernate.dialect")
-	if matches(`H2|HSQL`, dialect) {
-		j.check("the settings name the dialect of H2: remove that line, so that Hibernate takes the one for %s", kind)
-	}
-	switch ddl := j.property("spring.jpa.hibernate.ddl-auto"); {
-	case strings.HasPrefix(ddl, "create"):
-		j.set("SPRING_JPA_HIBERNATE_DDL_AUTO", "update", "with create, each start would empty the database")
-	case ddl == "" && strings.Contains(j.text, "data-jpa") && !matches(`flyway|liquibase`, j.text) &&
-		!j.mentions(`(?i)create table`, ".sql"):
-		j.set("SPRING_JPA_HIBERNATE_DDL_AUTO", "update", "nothing else makes the tables")
-	}
-}
-
-// version returns the long-term release of Java that the app needs.
-func (j *java) version() string {
-	asked := number(find(`<(?:java\.version|maven\.compiler\.(?:release|source|target)|release)>(?:1\.)?(\d+)<|`+
-		`(?:JavaLanguageVersion\.of|jvmToolchain)\((\d+)\)|sourceCompatibility\s*=\s*\D*(?:1[._])?(\d+)|java\.runtime\.version=(?:1\.)?(\d+)`,
-		j.text+j.read("system.properties")))
-	from := j.file
-	if asked == 0 {
-		asked, from = 21, "no version in "+j.file
-		if gradle := j.gradleVersion(); j.isBefore3() || older(gradle, "7.3") {
-			asked = 11
-		} else if older(gradle, "8.5") {
-			asked = 17
-		}
-	}
-	for _, release := range []int{8, 11, 17, 21, 25} {
-		if asked <= release && !strings.Contains(j.text, "JavaLanguageVersion") {
-			asked = release
-			break
-		}
-	}
-	j.decide(fmt.Sprint("Java ", asked), from)
-	return fmt.Sprint(asked)
-}
-
-// gradleVersion returns that of the app's wrapper; "" if it has none, or is built with Maven.
-func (j *java) gradleVersion() string {
-	return when(j.file != "pom.xml", find(`gradle-(\d+(?:\.\d+)?)`, j.read("gradle/wrapper/gradle-wrapper.properties")))
-}
-
-// buildStage returns the stage that runs a task of Maven or Gradle, without the end of its last line.
-func (j *java) buildStage(version, task string) string {
-	image, command, cache := "maven:3-eclipse-temurin-"+version, "mvn --batch-mode "+task+" -DskipTests", ".m2"
-	if profile := find(`<id>(prod|production)</id>`, j.text); profile != "" {
-		j.decide("the profile "+profile+" of Maven", j.file)
-		command += " -P" + profile
-	}
-	if j.dir != "." {
-		command += " --also-make --projects " + commandLine([]string{j.dir})
-	}
-	if j.file != "pom.xml" {
-		task = " --no-daemon " + when(j.dir != ".", ":"+strings.ReplaceAll(j.dir, "/", ":")+":") + task +
-			when(j.has("gradle/profile_prod.gradle"), " -Pprod")
-		image, command, cache = "gradle:"+cmp.Or(j.gradleVersion(), "8")+"-jdk"+version, "gradle"+task, ".gradle"
-		if j.has("gradlew") && j.has("gradle/wrapper/gradle-wrapper.jar") {
-			image, command = "eclipse-temurin:"+version+"-jdk", `sed -i 's/\r$//' gradlew && sh gradlew`+task
-		}
-	}
-	j.ignore = append(j.ignore, "target", "build", ".gradle")
-	return "FROM " + image + " AS build\nWORKDIR /src\nCOPY . .\nRUN --mount=type=cache,target=/root/" + cache + " " +
-		j.licence() + command
-}
-
-// licence asks for the key that commercial parts of Vaadin need. It returns the option that gives it to the build.
-func (j *java) licence() string {
-	const key = "VAADIN_OFFLINE_KEY"
-	name := j.inSource(`com\.vaadin\.flow\.component\.(?:board|charts|crud|dashboard|gridpro|map|richtexteditor|spreadsheet)\.`)
-	if name == "" {
-		return ""
-	}
-	j.require(key)
-	j.check("%s uses a commercial part of Vaadin, so the build needs your licence key for servers in %s", name, key)
-	return "--mount=type=secret,id=" + key + ",env=" + key + " "
+// major returns the version of Spring Boot; 0 if the build does not tell.
+func (j *java) major() int {
+	const version = `(?:framework\.boot["')]+|spring-boot-(?:starter-parent|dependencies)\S*)\s*(?:<version>|version \S)(\d)\.|` +
+		`(?i:spring[.-]?boot[.-]?(?:version)?)(?:>| *= *["'])(\d)\.`
+	return number(find(version, j.text+j.code("gradle/libs.versions.toml")))
 }
 
 const javaUser = "ENV JAVA_TOOL_OPTIONS=-XX:MaxRAMPercentage=75\nUSER 1000\n"

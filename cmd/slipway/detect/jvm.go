@@ -62,7 +62,7 @@ redis quarkus-redis micronaut-redis jedis`
 
 func (v *jvm) needs() {
 	v.decide(v.framework, v.file)
-	v.readUses(".java", ".kt", ".properties", ".yml", ".yaml")
+	v.readUses(".java", ".kt", ".properties", ".yml", ".yaml", ".conf")
 	v.databases(drivers(jvmDrivers, v.file, func(name string) bool { return strings.Contains(v.text, name) }))
 	v.web.Memory, v.web.Listens = 1024, true
 	switch {
@@ -79,6 +79,9 @@ func (v *jvm) needs() {
 }
 
 func (v *jvm) quarkus() {
+	v.fillKeys(v.settings(""), func(key string) string {
+		return propertyVariable(compiled(`^%\w+\.`).ReplaceAllString(key, ""))
+	})
 	if r := v.database(); r != nil {
 		if matches(`quarkus-jdbc-`, v.text) {
 			v.dataSource("QUARKUS_DATASOURCE_", "JDBC_URL", jdbcURL(r.Type))

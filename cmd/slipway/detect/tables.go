@@ -17,7 +17,7 @@ const usesTables = `(?i:\b(?:select [\w*, .]+ from|insert into|delete from) ["\w
 // seesToTables reports whether something makes the tables, or a check already says that nothing does.
 func (l *detector) seesToTables() bool {
 	named := slices.ContainsFunc(l.Checks, func(text string) bool { return strings.Contains(text, "starts empty") })
-	return named || l.ownTables || l.migrates() || l.makesTables()
+	return named || l.env["SPRING_JPA_HIBERNATE_DDL_AUTO"].value == "update" || l.ownTables || l.migrates() || l.makesTables()
 }
 
 // checkOtherTables is checkTables for SQLite, and for a database outside the rack. That may have tables and data
@@ -92,10 +92,12 @@ func (l *detector) makesTables() bool {
 		`(?-i:\.sync\()|synchronize: *[^f\s]|migrationsRun: *true|EnsureCreated|run_pending|flyway|liquibase|` +
 		`ddl-auto\W+(?:\w+:)?(?:update|create)|sql\.init|Schema\.Create|generate_schemas`
 	// These only look like it.
-	const others = `= Migrate\(|\bMigrate\(app, *db|(?i:glob|mkdirp|rimraf|resolve|which|spawn)\.sync\(`
+	const others = `= Migrate\(|\bMigrate\(app, *db|(?i:glob|mkdirp|rimraf|resolve|which|spawn)\.sync\(|` +
+		`synchronize:.*(?:!==? *["']prod|===? *["']dev|!\w*[pP]rod|isDev)`
 	for name, text := range l.sources(slices.Concat(codeEndings, []string{".xml", ".gradle", ".kts"})...) {
 		if !matches(`(?i)\.\w*tests?/|(?:^|/)(?:cmd/\w*(?:migrat|seed)\w*|scripts?|migrations?|tools|bin)/|^migrate/`, name) &&
-			matches(makes, text) && matches(makes, compiled(others).ReplaceAllString(text, "")) && !l.standsAlone(name) {
+			matches(makes, text) && matches(makes, compiled(others).ReplaceAllString(withoutDevelopment(text), "")) &&
+			!l.standsAlone(name) {
 			return true
 		}
 	}
@@ -109,7 +111,12 @@ func (l *detector) standsAlone(name string) bool {
 		return false
 	}
 	quoted := regexp.QuoteMeta(stem)
-	return !l.mentions(`["'][.@~][\w./-]*/`+quoted+`(?:\.\w+)?["']|`+
-		`(?m:^\s*(?:from|import) [\w. ,]*\b`+quoted+`\b[\w ,]*$)`,
-		path.Ext(name))
+	loads := `["'][.@~][\w./-]*/` + quoted + `(?:\.\w+)?["']|` +
+		`(?m:^\s*(?:from|import) [\w. ,]*\b` + quoted + `\b[\w ,]*$)`
+	for other, text := range l.sources(path.Ext(name)) {
+		if !matches(`(?:^|/)(?:scripts?|bin)/\w*(?:migrat|seed|setup|init)`, other) && matches(loads, text) {
+			return false
+		}
+	}
+	return true
 }

@@ -163,7 +163,11 @@ func (l *detector) fill(name string, u *use) bool {
 	switch {
 	case matches(ownSecret, name),
 		u.signs && matches(`SECRET|(?:^|_)KEY$`, name) && !matches(`PUBLIC|PRIVATE|CLIENT|SUPABASE`, name):
-		l.generate(name, 64, u.from)
+		length := 64
+		if l.which("pom.xml", "build.gradle*") != "" {
+			length = signingLength
+		}
+		l.generate(name, length, u.from)
 	case l.own != nil && l.own.env[name] != "":
 	case matches(`^(?:APP|SITE|BASE|PUBLIC|AUTH|NEXTAUTH|BETTER_AUTH|SERVER|ROOT|APP_BASE|WEBSITE|DEFAULT)_UR[LI]$|^(?:ORIGIN|SITE_ROOT)$`, name) &&
 		!l.pages && (example == "" && (u.bare || u.optional) || matches(`^https?://(?:`+local+`)[:\d]*/?$`, example)):
