@@ -190,7 +190,7 @@ func (v *variables) spelled(text string) string {
 
 // spelling returns a marked text as a manifest has it, if it can.
 func (v *variables) spelling(text string) (spelling string, ok bool) {
-	ok = !strings.Contains(text, "$${")
+	ok = !strings.Contains(text, "$${") && !strings.Contains(text, "$$"+markOpen)
 	text = strings.NewReplacer("${", "$${", "$"+markOpen, "${_:-$}"+markOpen).Replace(text)
 	spelling = v.replace(text, func(r reference) string {
 		spelling, can := v.spell(r)

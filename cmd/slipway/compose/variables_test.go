@@ -58,6 +58,11 @@ func TestTextsMeanWhatTheyMeanInCompose(t *testing.T) {
 	})
 }
 
+func TestSeveralDollarsBeforeAVariable(t *testing.T) {
+	dir := project(t, "services: {web: {image: web, environment: {A: '$$$$${B}'}}}\n-- .env --\nB=b\n")
+	equal(t, deploy(t, Options{Dir: dir}).service(t, "web").Env["A"], "$$b")
+}
+
 const withEnvFiles = `services:
   web:
     image: web
