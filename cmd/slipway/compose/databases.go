@@ -29,7 +29,7 @@ var resourceTypes = map[string]string{
 // otherDatabase matches the images of databases that the rack does not run as resources.
 var otherDatabase = regexp.MustCompile(`(^|/)(postgres(ql)?|pgautoupgrade|timescaledb(-ha)?|mysql(-server)?|mariadb|` +
 	`percona-server.*|redis(-stack.*)?|valkey|keydb|dragonfly|mongo(db.*)?|clickhouse(-server)?|elasticsearch|opensearch|` +
-	`meilisearch|typesense|solr|qdrant|influxdb|couchdb|neo4j|cassandra|rabbitmq|(cp-)?kafka|etcd)$`)
+	`meilisearch|typesense|solr|qdrant|influxdb|couchdb|neo4j|cassandra|rabbitmq|(cp-)?kafka|etcd|zulip-postgresql)$`)
 
 // repository returns the name of an image without its registry and its tag.
 func repository(image string) string {

@@ -21,6 +21,7 @@ func TestWhatAPortBecomes(t *testing.T) {
 		`{a: {image: mongo, ports: ["0.0.0.0:27017:27017"]}}`:                                    "a 27017>27017/tcp",
 		`{a: {image: mongo, ports: ["27017:27017"]}}`:                                            "",
 		`{a: {image: adminer, ports: [{target: 8080, host_ip: 127.0.0.1, app_protocol: http}]}}`: "",
+		`{a: {image: "zulip/zulip-postgresql:14", ports: ["5432:5432"]}}`:                        "",
 		`{a: {image: redis, ports: ["6379:6379"]}}`:                                              "",
 		`{a: {image: a, ports: ["80:80"]}, b: {image: b, ports: ["127.0.0.1:81:80"]}}`:           "a http:80",
 		`{a: {image: a, ports: ["127.0.0.1::8001"]}, b: {image: b, ports: ["127.0.0.1::8000"]}}`: "b http:8000",
