@@ -39,7 +39,11 @@ func (t *task) writeCheck(service, check *node) (port int64, ok bool) {
 		path += strings.TrimPrefix(t.fixed(check.get("path")), "/")
 	}
 	_, isPath := values.URLPath(path)
+	runsIn := cmp.Or(t.peek(check.get("task")), t.peek(service.get("task")), t.node.label)
 	switch {
+	case kind == "script" && runsIn != t.node.label:
+		check.leave("it runs in the task %.60q; move its service block into that task", runsIn)
+		return 0, false
 	case kind == "script" && check.get("command").is(scalar):
 		var words []string
 		for _, n := range append(check.get("command").items(), check.get("args").items()...) {
@@ -53,6 +57,7 @@ func (t *task) writeCheck(service, check *node) (port int64, ok bool) {
 		probe.Text("path", path)
 	case kind == "http" || kind == "grpc":
 		check.get("path").leave("over TLS, only the port is checked")
+		check.get("protocol").leave("only the port is checked")
 		check.change("it only checks that the port accepts connections")
 	case kind != "tcp":
 		check.leave("its type must be http, tcp, grpc or script")

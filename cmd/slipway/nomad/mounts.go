@@ -20,7 +20,7 @@ type volume struct {
 
 var (
 	ofTheNode = regexp.MustCompile(`^/((dev|proc|sys|run|var/run|lib|boot|var/lib/docker)(/|$)|(etc|usr|var/log)?$)|\.sock$`)
-	oneFile   = regexp.MustCompile(`^/etc/(localtime|timezone|hosts|passwd|group|machine-id)$|` +
+	oneFile   = regexp.MustCompile(`^/etc/(hosts|passwd|group|machine-id)$|` +
 		`\.(conf|cfg|cnf|ini|ya?ml|json|toml|xml|sh|sql|py|php|env|pem|crt|key|txt|hcl|db|sqlite3?)$`)
 	forKernel = regexp.MustCompile(`^/((dev|proc|sys)(/|$)|$)`)
 )
@@ -43,6 +43,9 @@ func (t *task) writeMounts() {
 	}
 	if size := t.number(t.config.get("shm_size"), 1, 1<<40, 0); size > 0 {
 		t.emptyDir("shm", "/dev/shm", size)
+		if size%(1<<20) != 0 {
+			t.config.get("shm_size").change("it is in bytes, and is rounded up to %d MiB", size>>20+1)
+		}
 	}
 	for _, dir := range [][2]string{{"/local", "TASK"}, {"/secrets", "SECRETS"}, {"/alloc", "ALLOC"}} {
 		name := "NOMAD_" + dir[1] + "_DIR"
@@ -123,6 +126,8 @@ func (t *task) bind(n *node, source, target string, readOnly bool) (isVolume boo
 	first, _, _ := strings.Cut(inTask(source)[1:], "/")
 	switch inside := slices.Contains([]string{"local", "secrets", "alloc"}, first); {
 	case (inside || !path.IsAbs(source)) && t.bindFiles(inTask(source), target):
+	case source == "/etc/localtime" || source == "/etc/timezone":
+		n.leave("a process does not get the time zone of its node; set TZ")
 	case oneFile.MatchString(source):
 		n.leave("it is a file that no template has; put it under configs")
 	case !path.IsAbs(source) && t.config.get("volume_driver") != nil:

@@ -292,6 +292,12 @@ func TestDifferencesAreTold(t *testing.T) {
 			"`)\", \"traefik.http.middlewares.m.stripprefix.prefixes=" + prefixes + "\", \"" + used + "\"]\n}"
 	}
 	const used = "traefik.http.routers.r.middlewares=m@consul"
+	const port = "network {\nport \"ui\" { to = 81 }\n}\n"
+	const first = "task \"first\" {\ndriver = \"docker\"\nconfig { image = \"b\" }\n}\n"
+	check := func(inService, inCheck string) string {
+		return "service {\n" + inService + "\ncheck {\n" + inCheck + "\n}\n}"
+	}
+	const script = "type = \"script\"\ncommand = \"probe\"\n"
 	for _, c := range []struct{ job, group, config, after, want, not string }{
 		{group: "count = 3", config: `volumes = ["/srv/db:/db"]`, want: "stateful: true"},
 		{config: `volumes = ["/srv/db:/db"]`, want: "WITHOUT your data", not: "stateful"},
@@ -300,6 +306,16 @@ func TestDifferencesAreTold(t *testing.T) {
 		{group: route("/api/v1", "/api", used), want: "NO prefix is removed", not: "stripPrefix: true"},
 		{group: route("/api", "/api", "other"), want: "domain: [/api]", not: "stripPrefix: true"},
 		{job: "task \"db\" {\ndriver = \"docker\"\nconfig { image = \"b\" }\n}", group: `service { name = "db" }`, want: "name, left out"},
+		{group: port + first, want: `port "ui", changed: no task lists it under ports, so the service first has it`},
+		{group: port + first, config: `ports = ["ui"]`, want: `ports: ["81"]`, not: "no task lists it"},
+		{group: port, want: `ports: ["81"]`, not: "no task lists it"},
+		{group: first + check("", script+`task = "t"`), want: `it runs in the task "t"`, not: "[probe]"},
+		{group: first + check(`task = "t"`, script), want: `it runs in the task "t"`, not: "[probe]"},
+		{group: first + check(`task = "t"`, script+`task = "first"`), want: "command: [probe]"},
+		{group: check("port = 81", "type = \"http\"\nprotocol = \"https\""), want: "protocol, left out"},
+		{config: "shm_size = 1024", want: "shm_size, changed: it is in bytes, and is rounded up to 1 MiB"},
+		{config: "shm_size = 2097152", want: "2Mi", not: "rounded"},
+		{config: `volumes = ["/etc/localtime:/etc/localtime:ro"]`, want: "set TZ", not: "configs"},
 		{config: "privileged = true", want: "--allow-privileged"},
 		{job: batch + "\npriority = 70", want: "priority, left out", not: "priority: 70"},
 		{job: batch, group: "constraint { distinct_hosts = true }", want: "constraint, left out"},

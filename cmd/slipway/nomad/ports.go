@@ -41,7 +41,7 @@ func (c *converter) findPorts(g *group) {
 			g.ports = append(g.ports, p)
 		}
 	}
-	add(g.block("network"), g.tasks[0])
+	add(g.block("network"), nil)
 	for _, t := range slices.Backward(g.tasks) {
 		add(t.node.block("resources").block("network"), t)
 		for _, n := range t.config.get("ports").items() {
@@ -57,12 +57,27 @@ func (c *converter) findPorts(g *group) {
 			}
 		}
 	}
+	g.guessOwners()
 	next := int64(firstChosen)
 	for _, p := range g.ports {
 		for ; p.to == 0; next++ {
 			if !slices.ContainsFunc(g.ports, func(other *port) bool { return other.to == next }) {
 				p.to, p.chosen = next, true
 			}
+		}
+	}
+}
+
+// guessOwners gives the first task the ports that no task lists. Tasks that share a network need not say who listens.
+func (g *group) guessOwners() {
+	several := slices.ContainsFunc(g.tasks[1:], func(t *task) bool { return t.hook != "prestart" })
+	for _, p := range g.ports {
+		if p.owner != nil {
+			continue
+		}
+		if p.owner = g.tasks[0]; several {
+			p.change("no task lists it under ports, so the service %s has it; if another task listens on it, "+
+				"list it there", p.owner.name)
 		}
 	}
 }
