@@ -47,7 +47,8 @@ func (l *detector) connection(name, example string) string {
 	case l.database() != nil && prefix != "":
 		l.wired = l.wired || matches(`HOST|SERVER|ADDR`, part)
 		return resourcePart("DATABASE", part)
-	case l.sqlite && (whole || general || matches(`^(?:DB|DATABASE|SQLITE)_(?:PATH|FILE(?:_?NAME)?)$`, name)):
+	case l.sqlite && (whole || general ||
+		matches(`^(?:SQLITE_|APP_)?(?:DB|DATABASE|SQLITE)(?:_(?:PATH|FILE(?:_?NAME)?|LOCATION))?$`, name)):
 		return l.sqliteAddress(name, example)
 	}
 	return ""
@@ -120,6 +121,9 @@ func (l *detector) databaseAddress(scheme, example string) string {
 
 // sqliteAddress moves the file of SQLite into a volume, if an example shows how the app wants to be told.
 func (l *detector) sqliteAddress(name, example string) string {
+	if example == "" && matches(`^(?:SQLITE_)?(?:DB|DATABASE|SQLITE)_(?:PATH|FILE)$`, name) {
+		example = "app.db"
+	}
 	found := compiled(`^(sqlite[\w+]*:/{0,3}|file:)?[^:?]*\.(?:db|sqlite3?)(\?.*)?$`).FindStringSubmatch(example)
 	if found == nil || strings.Contains(example, "%") {
 		return ""

@@ -12,9 +12,10 @@ import (
 
 const (
 	// writesFiles matches a source that writes any file, also by a database that lives in one.
-	writesFiles = `\b(?:write|append)File(?:Sync)?\(|\b(?:writeJson(?:Sync)?|Bun\.write|JSONFile\w*|FileSync)\(|` +
+	writesFiles = `\b(?:write|append)File(?:Sync)?\(|\b(?:writeJson(?:Sync)?|Bun\.write|outputFile|createWriteStream|JSONFile\w*|FileSync)\(|` +
 		`["'](?:lowdb|nedb|@seald-io/nedb|node-json-db|node-persist|lokijs|pouchdb|@electric-sql/pglite)\b|new Level\(|` +
-		`\bf?open\([^()]*, *(?:mode=)?["'][wa]b?\+?["']|\.write_(?:text|bytes)\(|TinyDB\(|shelve\.open|PersistentClient\(|` +
+		`\.to_(?:csv|pickle)\((?:["']|[A-Z_]+[,)])|new FileOutputStream\(|:dets\.open_file|CubDB|StreamWriter\("|` +
+		`\bf?open\((?:[^()]|\([^()]*\))*, *(?:mode=)?["'][wa]b?\+?["']|\.write_(?:text|bytes)\(|TinyDB\(|shelve\.open|PersistentClient\(|` +
 		`(?:os|ioutil)\.(?:WriteFile|Create)\(|os\.O_CREATE|\b(?:b?bolt|badger|leveldb|buntdb|storm|pebble)\.Open\w*\(|` +
 		`file_put_contents\(|\bFile\.(?:write|(?:Write|Append)All\w+)\(|(?:PStore|YAML::Store)\.new|Files\.write\w*\(|` +
 		`new FileWriter\(|fs::write\(|File::create\(|sled::open|LiteDatabase\(`
@@ -33,6 +34,9 @@ func (l *detector) target(source, line string) string {
 		return ""
 	}
 	_, arguments, _ := strings.Cut(line[at[0]:], "(")
+	if path.Ext(source) == ".php" && path.Dir(source) != "." && !strings.HasPrefix(arguments, "__DIR__") {
+		return "" // PHP runs in the directory of each page
+	}
 	return l.place(source, strings.TrimSpace(arguments))
 }
 
@@ -40,12 +44,13 @@ func (l *detector) target(source, line string) string {
 func (l *detector) keepWritten() {
 	var files, sources []string
 	for name, text := range l.sources(programEndings...) {
-		if l.own != nil || path.Ext(name) == ".php" || !inProduction(name) || !matches(writesFiles, text) {
-			continue // PHP runs in the directory of each page
+		if l.own != nil || !inProduction(name) || !matches(writesFiles, text) {
+			continue
 		}
 		if matches(`(?i)build|generat|fetch|scrap`, path.Base(name)) { // a volume would hide what later builds write
 			continue
 		}
+		l.keepVacant(name)
 		for line := range strings.Lines(text) {
 			if file := l.target(name, line); file != "" {
 				files, sources = append(files, file), append(sources, name)
@@ -53,8 +58,29 @@ func (l *detector) keepWritten() {
 		}
 	}
 	for i, file := range files {
-		l.keepDirectory(file, files, sources[i])
+		if !l.keepDirectory(file, files, sources[i]) && l.isStore(file, sources[i]) {
+			l.stores = append(l.stores, [2]string{file, sources[i]})
+		}
 	}
+}
+
+// keepVacant gives a volume to each empty directory that a source which writes files names as a place.
+func (l *detector) keepVacant(source string) {
+	const place = `(?i)(?:data|save|stor[ea])\w*(?:dir|path|folder)\w* *:?= *["'](?:\./)?([\w/-]*\w)/?["'];?\n`
+	for _, dir := range findAll(place, l.code(source)) {
+		if slices.Contains(l.vacantDirs(), dir) || l.origin == "." && !l.has(dir) && dir[0] != '/' {
+			l.keep(l.volumeName("files"), path.Join(l.workdir, dir), "the directory "+dir, source)
+		}
+	}
+}
+
+// isStore reports whether a source reads and writes a file of data in its place. One that replaces the file would
+// replace a link too.
+func (l *detector) isStore(file, source string) bool {
+	text := l.code(source)
+	return matches(`\.(?:json|csv|txt|pkl|pickle)$`, file) && !matches(fleeting+`|package|config|manifest`, file) &&
+		matches(`(?i)read|load|file_get_contents`, text) && !l.keeps(path.Join(l.workdir, file)) &&
+		!matches(`(?i)rename|os\.re(?:place|move)|unlink|lowdb|nedb|atomic`, text)
 }
 
 // keepDirectory gives a volume to the directory of a file, and so to what the app writes beside it. It reports false
@@ -112,7 +138,7 @@ func (l *detector) losesFiles(name, text string) bool {
 			continue
 		}
 		file := l.target(name, line)
-		kept := file != "" && l.keeps(path.Join(l.workdir, file)) ||
+		kept := file != "" && l.keepsFile(file) ||
 			file == "" && matches(`(?i)upload`, text) && strings.Contains(strings.Join(l.web.Volumes, " "), "uploads:")
 		if !kept && !matches(fleeting, line+file) {
 			return true
@@ -136,9 +162,24 @@ func sqliteStores(text string) (files []string) {
 
 // keepsStore reports whether the sessions that a source gives to connect-sqlite3 are in a volume.
 func (l *detector) keepsStore(text string) bool {
-	return slices.ContainsFunc(sqliteStores(text), func(file string) bool {
-		return l.keeps(path.Join(l.workdir, file)) || strings.Contains(l.Dockerfile, "if [ -f "+file+" ]")
-	})
+	return slices.ContainsFunc(sqliteStores(text), l.keepsFile)
+}
+
+// keepsFile reports whether a file below the working directory is in a volume, or a link into one.
+func (l *detector) keepsFile(file string) bool {
+	return l.keeps(path.Join(l.workdir, file)) || strings.Contains(l.Dockerfile, "if [ -f "+file+" ]")
+}
+
+// checkMemory names a database that is only in memory.
+func (l *detector) checkMemory() {
+	const inMemory = `UseInMemoryDatabase\(|:memory:|MongoMemoryServer|["']pg-mem["']`
+	if len(l.Resources) > 0 || l.sqliteKept || l.outside {
+		return
+	}
+	if name := l.inSource(inMemory); name != "" {
+		l.doubt("%s has its database in memory, so the data end with the process: give it a file in a volume, or a "+
+			"database of the rack", name)
+	}
 }
 
 // checkOtherSQLite names the files of SQLite in the sources that are not among the kept ones.

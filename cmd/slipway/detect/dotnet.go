@@ -181,7 +181,7 @@ CMD %s
 `, sdk, node,
 		when(d.has("global.json"), "rm global.json && "), // it may insist on a version that the image has left behind
 		commandLine([]string{d.project}), d.bundleStep(), version,
-		d.linkSQLite(".cs")+"RUN chown 1000 .\n"+d.ownVolumes("1000"),
+		d.linkData(".cs")+"RUN chown 1000 .\n"+d.ownVolumes("1000"),
 		dotnetPort, list([]string{"dotnet", name + ".dll"}))
 	d.serve(d, dotnetPort)
 	return nil

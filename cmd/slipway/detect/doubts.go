@@ -24,6 +24,7 @@ func (l *detector) checkSource() {
 		return
 	}
 	l.checkWritten()
+	l.checkMemory()
 	l.checkPlaceholders()
 	l.checkMail()
 	l.checkSessions()
@@ -36,7 +37,8 @@ func inProduction(name string) bool {
 	if at := compiled(`src/main/(?:java|kotlin)/`).FindStringIndex(name); at != nil { // any package is, even com.example
 		name = name[:at[0]] + path.Base(name)
 	}
-	return !matches(aside+`|(?:^|/)(?:bin|seed\w*|migrations?|fixtures|mocks?|stories|locales?|lang|plugins|libs?/vendor)/|`+
+	return !matches(aside+`|(?:^|/)(?:bin|seed\w*|migrations?|fixtures|mocks?|stories|locales?|lang|libs?/vendor)/|`+
+		`(?:^|(?:public|static|assets|wwwroot|js|admin)/(?:.*/)?)plugins/|`+
 		`(?:^|[/._-])(?:dev|development|local|test|testing|ci|seed\w*|stories|example|sample)[._-]|swagger|openapi|`+
 		`\.config\.\w+$|(?:^|/)(?:gulpfile|gruntfile|setup|fabfile|launchsettings|setupproxy|healthcheck)\.|\.\w*tests?/|compose|^[^/]*\.ya?ml$`, name)
 }

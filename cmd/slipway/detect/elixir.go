@@ -39,9 +39,6 @@ func (e *elixir) needs() {
 	}
 	e.databases(drivers("postgres postgrex\nmysql myxql\nsqlite ecto_sqlite3\nredis redix", "mix.exs", e.uses))
 	e.checkIPv6()
-	if u := e.detector.uses["DATABASE_PATH"]; u != nil && u.example == "" {
-		u.example = "app.db"
-	}
 	e.web.Listens = !e.mentions(`(?m)^\s*scope "/",.* do\n(?:.*\n)*?\s*(?:get|live)[ (]"/",`, ".ex")
 	if e.uses("phoenix") {
 		e.decide("Phoenix", "mix.exs")

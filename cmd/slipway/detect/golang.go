@@ -87,6 +87,8 @@ sqlite github.com/mattn/go-sqlite3 modernc.org/sqlite gorm.io/driver/sqlite gith
 mongodb go.mongodb.org/mongo-driver
 redis github.com/redis/go-redis github.com/go-redis/redis github.com/gomodule/redigo github.com/hibiken/asynq`
 
+const pocketBase = "github.com/pocketbase/pocketbase"
+
 // imports reports whether the program uses a module itself, and not only through another.
 func (g *golang) imports(module string) bool {
 	return matches(`(?m)^(?:require)?\s*`+regexp.QuoteMeta(module)+`(?:/v\d+)? v\S+\s*$`, g.read("go.mod")) ||
@@ -102,6 +104,9 @@ func (g *golang) needs() {
 		found = imported
 	}
 	g.databases(g.opened(found))
+	if g.imports(pocketBase) {
+		g.sqlite, g.ownTables, g.sqliteKept = true, true, g.keepSQLite("PocketBase")
+	}
 	g.migrations()
 	g.answers(".go")
 	g.patch = g.leaveLoopback(`(?:Listen\w*|Run|Start|Server\{\s*Addr:|\b(?:addr|address|(?:listen|server|http)Addr) :?=)\(?\s*(?:"tcp", )?"(localhost|127\.0\.0\.1):`, ".go")
@@ -156,7 +161,7 @@ func (g *golang) image() error {
 	for _, dir := range slices.Compact(slices.Sorted(slices.Values(append(g.others, g.dir)))) {
 		targets = append(targets, cmp.Or(when(dir == ".", "."), "./"+dir))
 	}
-	writes := g.linkSQLite(".go") + writable +
+	writes := g.linkData(".go") + writable +
 		when(g.imports("github.com/joho/godotenv") && len(g.dotenv) == 0, "RUN touch .env\n") // programs insist on it
 	if command, _ := g.webCommand(); strings.HasPrefix(command+" ", "./"+g.name(g.dir)+" ") {
 		writes += "RUN ln -s bin/" + g.name(g.dir) + " .\n"
@@ -188,8 +193,10 @@ CMD %s
 
 // command returns the program, with the subcommand that serves if it has such.
 func (g *golang) command() []string {
-	if g.imports("github.com/spf13/cobra") || g.imports("github.com/urfave/cli") ||
-		g.imports("github.com/pocketbase/pocketbase") {
+	if g.imports(pocketBase) {
+		return []string{g.name(g.dir), "serve", fmt.Sprint("--http=0.0.0.0:", goPort), "--dir=" + dataDir}
+	}
+	if g.imports("github.com/spf13/cobra") || g.imports("github.com/urfave/cli") {
 		if _, sub := g.search(`(?:Use|Name):\s*"(serve|server)"`, ".go"); sub != "" {
 			return []string{g.name(g.dir), sub}
 		}
@@ -260,6 +267,9 @@ func (g *golang) name(dir string) string {
 }
 
 func (g *golang) port() (int, string) {
+	if g.imports(pocketBase) && g.own == nil {
+		return goPort, "the server that the Dockerfile starts"
+	}
 	if u := g.uses["PORT"]; u != nil && strings.Contains(cmp.Or(u.example, u.fallback), ":") {
 		return g.variablePort(goPort)
 	}

@@ -28,6 +28,9 @@ func (p *php) laravel(found []driver) {
 	p.web.Listens = !matches(`Route::(?:get|view|inertia)\(\s*["']/["']`, p.code("routes/web.php"))
 	if p.own == nil {
 		p.keep("storage", "/var/www/html/storage/app", "SQLite and uploads", "Laravel")
+	} else if name := p.inSource(`->store(?:As|Publicly)?\(["']|Storage::put`); name != "" && len(p.web.Volumes) == 0 {
+		p.lacks = "a volume for uploads"
+		p.check("%s saves uploads, which end with the process: add storage/app under volumes in slipway.yml", name)
 	}
 	if p.has("database/migrations") && (p.database() != nil || p.own == nil) {
 		p.migrate("php artisan migrate --force", "database/migrations")

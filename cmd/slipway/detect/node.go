@@ -193,13 +193,10 @@ func (n *node) image() error {
 		build = f.prepare(n) + n.unbake() + build +
 			when(f.writes != "", "RUN mkdir -p "+f.writes+" && chown -R 1000 "+f.writes+"\n")
 	}
-	if n.app.uses("@strapi/strapi") {
-		n.keep("uploads", path.Join("/app", n.app.in("public/uploads")), "uploads", "@strapi/strapi in package.json")
-	}
 	if n.app.uses("@nestjs/core") && matches(`^node dist/main`, n.server) { // with sources beside src, it ends up there
 		build += "RUN [ -e dist/main.js ] || ln -s src/main.js dist/main.js\n"
 	}
-	build += n.linkSQLite(scriptEndings...) + when(n.framework == nil || n.sqlite, writable)
+	build += n.linkData(scriptEndings...) + when(n.framework == nil || n.sqlite, writable)
 	if matches(`dotenv|env-cmd|--env-file`, n.read(n.app.in("package.json"))) && len(n.dotenv) == 0 { // some insist
 		base += "RUN touch .env\n"
 	}

@@ -47,6 +47,7 @@ func (n *node) needs() {
 	n.outside = n.outside || uses("@supabase/supabase-js") || uses("@supabase/ssr")
 	n.databases(found)
 	n.variables()
+	n.volumes()
 	n.packageVariables()
 	n.migrations(packages)
 	if n.framework == nil {
@@ -82,6 +83,17 @@ func (n *node) variables() {
 		n.generate("BETTER_AUTH_SECRET", 64, "better-auth in "+from)
 		n.set("BETTER_AUTH_URL", ownURL, "better-auth in "+from)
 	}
+	if n.app.uses("nuxt-auth-utils") {
+		n.generate("NUXT_SESSION_PASSWORD", 64, "nuxt-auth-utils in "+from)
+	}
+	if n.app.uses("@adonisjs/core", "@strapi/strapi") {
+		n.generate(cmp.Or(when(n.reads("APP_KEYS"), "APP_KEYS"), "APP_KEY"), 0, from)
+	}
+}
+
+// volumes keeps what packages write by themselves.
+func (n *node) volumes() {
+	const from = "package.json"
 	if n.app.uses("@nuxthub/core") && n.own == nil {
 		n.sqliteKept = true
 		n.keep("data", path.Join(n.workdir, ".data"), "SQLite and uploads", "@nuxthub/core in "+from)
@@ -89,15 +101,19 @@ func (n *node) variables() {
 	if n.app.uses("@nuxt/content") && !n.app.uses("drizzle-orm", "@prisma/client") { // it has only pages there
 		n.sqliteKept = true
 	}
-	if n.app.uses("nuxt-auth-utils") {
-		n.generate("NUXT_SESSION_PASSWORD", 64, "nuxt-auth-utils in "+from)
+	if n.app.uses("payload") && n.own == nil && n.inSource(`\bupload: *true`) != "" {
+		n.keep("uploads", path.Join(n.workdir, "media"), "uploads", "payload in "+from)
 	}
 	if n.app.uses("@adonisjs/lucid") && n.sqlite && n.own == nil && n.mentions(`tmpPath\(`, ".ts") {
 		n.sqliteKept = true
 		n.keep("data", path.Join(n.workdir, "build/tmp"), "SQLite", "@adonisjs/lucid in "+from)
 	}
-	if n.app.uses("@adonisjs/core", "@strapi/strapi") {
-		n.generate(cmp.Or(when(n.reads("APP_KEYS"), "APP_KEYS"), "APP_KEY"), 0, from)
+	if n.app.uses("@strapi/strapi") && n.own == nil {
+		n.keep("uploads", path.Join(n.workdir, "public/uploads"), "uploads", "@strapi/strapi in "+from)
+	}
+	if n.app.uses("@strapi/strapi", "payload") && n.own != nil && len(n.web.Volumes)+len(n.own.volumes) == 0 {
+		n.lacks = "a volume for uploads"
+		n.check("uploads end with the process: add their directory under volumes in slipway.yml")
 	}
 }
 

@@ -98,7 +98,7 @@ func (p *php) bundleWants(name string) bool {
 func (p *php) connects() []driver {
 	bundled := p.bundled()
 	for name, text := range p.sources(".php") {
-		kind := find(`(mysql)i_connect\(|new (mysql)i\(|["'](mysql|pgsql|sqlite):|`+
+		kind := find(`(mysql)i_connect\(|new (mysql)i\(|new (SQLite3)\(|\b(pg)_connect\(|["'](mysql|pgsql|sqlite):|`+
 			`(?i:(?:db_?type|driver)["'\]]* *(?:=>|=|,) *["'](mysql|pgsql)i?["'])`, text)
 		if kind != "" && !slices.ContainsFunc(bundled, func(dir string) bool { return below(name, dir) }) {
 			return []driver{{family(kind), name}}
@@ -169,7 +169,7 @@ func (p *php) extensions() string {
 	for _, name := range sorted(phpExtensions) {
 		if p.wanted("ext-"+name) != nil || p.bundleWants("ext-"+name) || name == "zip" && zips ||
 			(name == "gd" || name == "exif") && pictures ||
-			name == "pdo_pgsql" && p.databaseIs("postgres") ||
+			name == "pdo_pgsql" && p.databaseIs("postgres") || name == "pgsql" && p.inSource(`\bpg_connect\(`) != "" ||
 			strings.Contains(name, "mysql") && p.databaseIs("mysql") || name == "intl" && p.has("symfony.lock") ||
 			name == "pcntl" && p.requires("laravel/horizon") ||
 			p.lock == nil && name == "intl" && p.composer.at("require") != nil {
@@ -246,7 +246,7 @@ RUN a2enmod rewrite headers
 // build returns the steps that install the packages and build the pages. Tools for these call PHP, so Node runs here.
 func (p *php) build() string {
 	if p.composer == nil {
-		return "COPY . .\n" + when(p.sqlite, "RUN chown -R www-data .\n") + p.ownVolumes("www-data")
+		return "COPY . .\n" + p.linkData(".php") + when(p.sqlite, "RUN chown -R www-data .\n") + p.ownVolumes("www-data")
 	}
 	p.ignore = append(p.ignore, "vendor")
 	symfony := p.has("symfony.lock") || p.requires("symfony/framework-bundle")
@@ -286,6 +286,7 @@ func (p *php) build() string {
 	if p.requires("cakephp/cakephp") && !p.has("logs") { // its installer makes it
 		dirs += " logs"
 	}
+	steps += p.linkData(".php") + when(p.requires("vlucas/phpdotenv"), "RUN touch .env\n") // it insists on one
 	return steps + when(dirs != "", "RUN chown -R www-data "+dirs+"\n") + p.ownVolumes("www-data")
 }
 

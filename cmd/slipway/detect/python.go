@@ -231,7 +231,7 @@ func (p *python) image() error {
 		build = p.djangoBuild()
 	} else {
 		install += p.assets(".py")
-		build = p.linkSQLite(".py")
+		build = p.linkData(".py")
 	}
 	p.Dockerfile = fmt.Sprintf("FROM python:%s AS base\nWORKDIR /app\nENV %s\n%s%s\nFROM base AS development\nCMD %s\n\n"+
 		"FROM base\n%sUSER 1000\nCMD %s\n", version+when(!p.list.compiles(version, p.read(p.list.file)), "-slim"), env,

@@ -131,7 +131,7 @@ func (r *ruby) image() error {
 			r.railsBuild()
 	} else {
 		server, r.web.Restart = r.rack(), true
-		build += r.linkSQLite(".rb") + writable
+		build += r.linkData(".rb") + writable
 	}
 	node, packages := r.nodeBeside(r.locked("execjs") != "" && r.locked("mini_racer") == "")
 	r.Dockerfile = fmt.Sprintf("FROM %s AS base\nWORKDIR /app\nENV HOME=/tmp\n%s%s%s%s%s\nFROM base AS development\nCMD %s\n\n"+

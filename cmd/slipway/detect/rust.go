@@ -126,7 +126,7 @@ CMD ["%[4]s"]
 			when(diesel && r.databaseIs("mysql"), "libmariadb3"), when(r.sqlite, "libsqlite3-0")),
 		r.filesToRead(".rs")+migrations+when(r.uses("rocket") && r.has("templates"), "COPY templates templates\n")+
 			when((r.uses("dotenv") || r.uses("dotenvy")) && len(r.dotenv) == 0, "RUN touch .env\n")+
-			r.linkSQLite(".rs")+writable,
+			r.linkData(".rs")+writable,
 		r.ownVolumes("1000"), when(r.uses("rocket"), fmt.Sprint(" ROCKET_ADDRESS=0.0.0.0 ROCKET_PORT=", rustPort)),
 		packages+tool, r.patch)
 	if !slices.ContainsFunc(rustServers, r.uses) && !r.mentions(`TcpListener|HttpServer|::serve\(`, ".rs") {

@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -46,7 +47,8 @@ func mountPath(volume string) string { return volume[strings.Index(volume, ":")+
 
 // sqliteFile matches where a program opens SQLite. The group begins with the expression for the path.
 const sqliteFile = `(?:sqlite3?\.(?:connect|Open)\(|\.Open\("sqlite3?", *|Database(?:Sync)?\(|Connection::open\(|UseSqlite\(|` +
-	`storage: *|filename: *|["']sqlite:///["'] *\+ *)(.*)|["']sqlite(?:\+\w+)?://(/[\w.].*)`
+	`new SQLite3\(|["']sqlite:["'] *\. *|drizzle\(|\b(?:url|database|storage|filename): *|` +
+	`["']sqlite:///["'] *\+ *)(.*)|["']sqlite(?:\+\w+)?://(/[\w.].*)|["']sqlite:///\{(\w+\})["']`
 
 // linkSQLite returns the steps for an app that has the path of its database in its source: its directory is a
 // volume, or a link there leads into one. The volume starts with the file of the source if there is one.
@@ -64,11 +66,26 @@ func (l *detector) linkSQLite(endings ...string) (steps string) {
 			continue
 		}
 		l.keepSQLite(from[file])
-		to := path.Join(dataDir, strings.ReplaceAll(strings.TrimLeft(file, "./"), "/", "-"))
-		steps += "RUN mkdir -p " + dataDir + " " + path.Dir(file) + " && if [ -f " + file + " ]; then mv " + file + " " + to +
-			"; fi && ln -s " + to + " " + file + "\n"
+		steps += link(file)
 	}
 	return steps
+}
+
+// linkData returns the steps that keep SQLite and the other files of data.
+func (l *detector) linkData(endings ...string) string {
+	steps := l.linkSQLite(endings...)
+	for _, store := range l.stores {
+		l.keep("data", dataDir, store[0], store[1])
+		steps += when(!strings.Contains(steps, link(store[0])), link(store[0]))
+	}
+	return steps
+}
+
+// link returns the step that moves a file into the volume for data, and leaves a link.
+func link(file string) string {
+	to := path.Join(dataDir, strings.ReplaceAll(strings.TrimLeft(file, "./"), "/", "-"))
+	return fmt.Sprintf("RUN mkdir -p %s %s && if [ -f %[3]s ]; then mv %[3]s %[4]s; fi && ln -s %[4]s %[3]s\n",
+		dataDir, path.Dir(file), file, to)
 }
 
 // sqliteFiles returns the files of SQLite whose paths are plain, and what shows each.
@@ -83,7 +100,12 @@ func (l *detector) sqliteFiles(endings []string) (files []string, from map[strin
 		// For Flask, the path is below the directory of the app's module.
 		known := !strings.Contains(text, "SQLALCHEMY_DATABASE_URI") ||
 			strings.Contains(text, "Flask(") && path.Dir(name) == "."
+		if file := find(`url *= *"file:([\w.][\w./-]*)`, text); file != "" && path.Ext(name) == ".prisma" && l.origin == "." {
+			add(path.Join(path.Dir(name), file), name)
+		}
 		for _, expression := range findAll(sqliteFile, text) {
+			// Nobody sets a variable that has a default.
+			expression = compiled(`^process\.env\.\w+ *(?:\|\||\?\?) *`).ReplaceAllString(expression, "")
 			if rest, isURL := strings.CutPrefix(expression, "/"); isURL {
 				expression = when(known, `"`+rest)
 			}
@@ -99,7 +121,7 @@ func (l *detector) sqliteFiles(endings []string) (files []string, from map[strin
 			add(file, name)
 		}
 	}
-	if len(files) == 0 && !slices.Contains(endings, ".py") && !slices.Contains(endings, ".js") {
+	if len(files) == 0 && !slices.Contains([]string{".py", ".js", ".php"}, endings[0]) {
 		l.sqliteTexts(endings, add)
 	}
 	for name, text := range l.sources(endings...) {

@@ -3,7 +3,6 @@ package detect
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -12,51 +11,18 @@ const (
 	// savesUploads matches a source that puts files of its users on the disk.
 	savesUploads = `diskStorage\(|multer\(\{\s*dest|\w\.mv\(|secure_filename\(|` +
 		`\bfile\w*\.save\(|\.save\((?:os\.path|\w*path)|copyfileobj\(|SaveUploadedFile\(|\.SaveFile\(|` +
-		`(?s:FormFile\(.*os\.(?:Create|OpenFile|WriteFile)\()|move_uploaded_file\(|->move\(|->do_upload\(|` +
+		`(?s:FormFile\(.*(?:os|[fF]s|[fF]iles)\.(?:Create|OpenFile|WriteFile)\()|move_uploaded_file\(|\$\S+->move\(|->moveTo\(|` +
+		`->do_upload\(|` +
 		`(?s:MultipartFile.*(?:transferTo|Files\.(?:copy|write))\()|(?m:^\s*storage :file)|has_attached_file|` +
 		`(?s:(?i:multipart|busboy|upload).*createWriteStream\()|` +
 		`(?s:(?:IFormFile|WebRootPath).*(?:FileMode\.Create|File\.(?:Create|WriteAll)))|consume_uploaded_entries`
 	// uploadsSetting matches where any source says which directory gets them, and uploadsTo where one that saves them
 	// does. The group begins with the expression.
-	uploadsSetting = `(?i:upload\w*(?:dir|folder|path|dest)\w*)["'\]]* :?=\s*(.*)`
-	uploadsTo      = `(?:\bdest(?:ination)?:|\b(?:cb|callback)\(null,|uploadDir:|->move\()\s*(.*)`
+	uploadsSetting = `(?i:upload\w*(?:dir|folder|path|dest)\w*|\$target_?dir)["'\]]* :?=\s*(?:Path\()?(.*)`
+	uploadsTo      = `(?:\bdest(?:ination)?:|\b(?:cb|callback)\(null,|uploadDir:|move_uploaded_file\([^,]*,|SaveUploadedFile\(\w+,|->move\()\s*(.*)`
 	// uploadsName matches the name of a directory that is for them.
 	uploadsName = `(?i)^(?:\w+[_-])?upload(?:s|ed\w*)?$|^attachments$`
 )
-
-// place returns the path that an expression of a file names, from the working directory. It returns "" unless that is
-// plain: a text, a text after the directory of the file, or a name for one of these.
-func (l *detector) place(file, expression string) string {
-	value := func(name string) string {
-		return find(`(?m)^\s*(?:(?:const|let|var) )?`+regexp.QuoteMeta(name)+`\s*:?=\s*(.*)`, l.code(file))
-	}
-	if name := find(`^([A-Za-z_]\w*)\s*(?:[,);}]|$)`, expression); name != "" {
-		expression = value(name)
-	}
-	const joined = `^(?:(?:os\.)?path\.(?:join|resolve)\(\s*([\w.]+(?:\(\))?),|(public_path)\()((?:\s*["'][\w./-]+["'],?)+)\s*\)`
-	name := find(`^["'](?:file:|Data Source=)?([\w.][\w./-]*)(?:\?[^"']*)?["']\s*(?:[,;)}]|$)`, expression)
-	if found := compiled(joined).FindStringSubmatch(expression); found != nil {
-		dir, inside := strings.CutPrefix(path.Dir(file)+"/", strings.TrimPrefix(l.origin+"/", "./"))
-		switch base := found[1]; {
-		case found[2] != "":
-			dir = "public"
-		case base == "process.cwd()" || base == "os.getcwd()" || strings.HasPrefix(value(base), "path.resolve()"):
-			dir = "."
-		case !inside:
-			return ""
-		case base == "__dirname" && path.Ext(file) != ".ts": // a compiler moves its files
-		case strings.Contains(value(base), "__file__") && !strings.Contains(value(base), ".parent"):
-			dir = path.Join(dir, strings.Repeat("../", max(strings.Count(value(base), "dirname(")-1, 0)))
-		default:
-			return ""
-		}
-		name = path.Join(append([]string{dir}, findAll(`["']([^"']+)["']`, found[3])...)...)
-	}
-	if name = path.Clean(name); name == "." || strings.HasPrefix(name, "..") {
-		return ""
-	}
-	return name
-}
 
 // keepFiles gives a volume to each directory that the app saves uploads in. If nothing says
 // where, a check does.
@@ -78,6 +44,7 @@ func (l *detector) keepFiles() {
 	}
 	declared := l.own != nil && len(l.web.Volumes)+len(l.own.volumes)+len(l.run.mounts) > 0
 	if saver != "" && !kept && !declared && !l.keeps("/media") && !l.keeps("/uploads") {
+		l.lacks = "a volume for uploads"
 		l.check("%s saves uploads, which end with the process: add their directory under volumes in slipway.yml, and "+
 			"let the user of the image write there", saver)
 	}
@@ -114,6 +81,11 @@ func (l *detector) uploadDirs(writer string, uploads bool) (dirs [][2]string) {
 			}
 		}
 	}
+	for _, dir := range l.vacantDirs() {
+		if matches(uploadsName, path.Base(dir)) && len(dirs) == 0 && l.namesDir(dir) != "" {
+			dirs = append(dirs, [2]string{dir, l.namesDir(dir)})
+		}
+	}
 	if from, dir := l.uploadVariable(); dir != "" {
 		dirs = append(dirs, [2]string{dir, from})
 	}
@@ -136,13 +108,17 @@ func (l *detector) destinations(name, text string) (dirs []string) {
 		for _, dir := range findAll(webRoot, when(matches(savesUploads, text), text)) {
 			dirs = append(dirs, "wwwroot/"+dir)
 		}
+		for _, constant := range findAll(`WebRootPath, *([A-Z]\w+)[,)]`, when(matches(savesUploads, text), text)) {
+			dir := find(`string `+constant+` = "(\w+)"`, text)
+			dirs = append(dirs, when(dir != "", "wwwroot/"+dir))
+		}
 	case ".rb": // CarrierWave
 		dirs = []string{when(matches(`(?ms)^\s*storage :file.*["']uploads/`, text), "public/uploads")}
 	default:
 		for _, expression := range findAll(uploadsSetting+when(matches(savesUploads, text), "|"+uploadsTo), text) {
-			dir := l.place(name, expression)
-			if path.Ext(name) == ".php" && !strings.HasPrefix(expression, "public_path") && dir != "" && l.has("public") {
-				dir = path.Join("public", dir) // PHP runs where index.php is
+			dir := l.place(name, compiled(`^(["'][\w./-]+/["']) *[.+].*`).ReplaceAllString(expression, "$1"))
+			if path.Ext(name) == ".php" && !matches(`^(?:public_path|__DIR__)`, expression) && dir != "" {
+				dir = path.Join(cmp.Or(l.which("public"), path.Dir(name)), dir) // PHP runs where its page is
 			}
 			dirs = append(dirs, dir)
 		}

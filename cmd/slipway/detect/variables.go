@@ -2,6 +2,7 @@ package detect
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -183,6 +184,10 @@ func (l *detector) fill(name string, u *use) bool {
 		l.set(name, ownURL, u.from)
 	case matches(`^(?:(?:APP|SERVER|HTTP|LISTEN|BIND)_)?HOST$`, name):
 		return l.fillHost(name, example, u.from)
+	case matches(`(?:^|_)(?:DATA|STORAGE)_(?:DIR|DIRECTORY|FOLDER)$`, name) && u.read &&
+		l.own == nil && l.which(path.Join(cmp.Or(example, "data"), "[^.]*")) == "":
+		l.keep("data", dataDir, "the data of the app", u.from)
+		l.set(name, dataDir, u.from)
 	case matches(portVariable, name): // finishVariables knows the port
 	default:
 		return false
