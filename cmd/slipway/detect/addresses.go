@@ -21,7 +21,7 @@ func (l *detector) patchDatabase() {
 		endings = []string{".go"}
 	}
 	for name, text := range l.sources(endings...) {
-		if !mongo && !sql || !inProduction(name) && !strings.Contains(name, "db.config.") {
+		if !mongo && !sql || !inProduction(name) && !matches(`(?:db|database|orm)\.config\.`, name) {
 			continue
 		}
 		var changes [][2]string
@@ -124,6 +124,10 @@ func partChanges(name, text string) (changes [][2]string) {
 			return nil
 		}
 		changes = append(changes, [2]string{all[0][0], all[0][1] + read(p[0])})
+	}
+	const moved = `(?i)(port["']? *(?:=>|=|:) *["']?)(?:(33(?:0[7-9]|1\d)|8889)|543[3-9])\b`
+	if found := compiled(moved).FindStringSubmatch(near); found != nil {
+		changes = append(changes, [2]string{found[0], found[1] + cmp.Or(when(found[2] != "", "3306"), "5432")})
 	}
 	return changes
 }

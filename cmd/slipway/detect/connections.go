@@ -2,7 +2,7 @@ package detect
 
 import (
 	"cmp"
-	"slices"
+	"regexp"
 	"strings"
 )
 
@@ -56,10 +56,16 @@ func (l *detector) connection(name, example string) string {
 
 // opens reports whether the source gives a variable to a driver as the address of its database, whatever its name is.
 func (l *detector) opens(name string) bool {
-	const call = `(?:mongoose\s*\.connect|MongoClient(?:\.connect)?|ApplyURI|create_engine|postgres\.Open|pgxpool\.New|` +
-		`sqlx?\.(?:Open|Connect))\((?:[^(),]*,)?\s*[\w.]*[eE]nv\w*(?:\.get)?[.(\["']+|connectionString:\s*process\.env\.`
-	return name == "MONGODB" || name == "ATLAS_URI" || l.uses[name] != nil &&
-		slices.Contains(findAll(`(?:`+call+`)([A-Z][A-Z0-9_]+)`, l.code(l.uses[name].from, l.uses[name].reader)), name)
+	const call = `(?:(?:mongoose\s*\.connect|Mo(?:ngo|tor)Client(?:\.connect)?|ApplyURI|create_(?:async_)?engine|` +
+		`postgres\.Open|(?:psycopg2?|Sequel)\.connect)\(|(?:pgxpool\.New|pgx\.Connect|sqlx?\.(?:Open|Connect))\([^,\n]*,|` +
+		`connectionString:)\s*`
+	u := l.uses[name]
+	if known := name == "MONGODB" || name == "ATLAS_URI"; known || u == nil {
+		return known
+	}
+	text, read := l.code(u.from, u.reader), `[\w.]*(?:[eE]nv|ENV)\w*(?:\.get|\.fetch)?[.(\["']+`+regexp.QuoteMeta(name)+`\b`
+	alias := find(`(\w+) *:?= *`+read, text)
+	return matches(call+`(?:`+read+when(alias != "", `|`+alias+`\s*[,)}]`)+`)`, text)
 }
 
 // connectByDriver sets the variables that drivers for PostgreSQL read, if the source gives them no address.

@@ -151,6 +151,7 @@ func (l *detector) checkDatabase() {
 		return
 	}
 	if !l.wired {
+		l.lacks = "the address of the database"
 		l.check("no file reads the address of the database from a variable: make the app use DATABASE_URL, or "+
 			"DATABASE_HOST, _PORT, _USER, _PASS and _NAME%s", l.connectsIn())
 	}
@@ -158,6 +159,11 @@ func (l *detector) checkDatabase() {
 	if name, _ := l.search(wantsTLS, codeEndings...); name != "" && !l.ownSettings &&
 		!strings.HasPrefix(name, "config/deploy") {
 		l.check("%s asks the database for TLS, which those in a rack do not have: remove that", name)
+	}
+	for _, name := range l.settingsFiles() {
+		if l.atStart != "" && matches(`(?i)ssl\w*"? *[:=] *"?(?:true|require)`, l.code(name)) {
+			l.check("%s asks for TLS, which the databases in a rack do not have: remove that", name)
+		}
 	}
 	l.checkTables()
 }

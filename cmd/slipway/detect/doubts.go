@@ -68,9 +68,10 @@ func (l *detector) checkLocalhost() {
 	const (
 		address = "((?:https?|wss?|amqp|nats|mongodb|postgres\\w*|mysql|redis)://(?:[^\\s\"'@/]*@)?(?:" + local + ")(?::\\d+)?)"
 		// harmless matches a line that only has a default, prints the address, or lets it in.
-		harmless = `(?i)env|\|\||\?\?|\s\?\s|^\s*[?:]|\bor\b|\$\{\w+:|default|fallback|dev|log|print|\bputs\b|info|debug|cors|` +
+		harmless = `(?i)env|\|\||\?\?|\s\?\s|^\s*[?:]|\bor\b|\$\{\w+:|default[^s]|fallback|\bdev(?:\b|elop|_)|isDev|log(?:ger|ging|f)?\b|` +
+			`print|\bputs\b|\binfof?!?\(|Information|debug|cors|` +
 			`origin|allow|swagger|example|placeholder|listen|running|@Value|new URL\(|includes|startsWith|==|` +
-			`^\s*["'][^"']*["'],?\s*$|"urls?":|UseUrls|\.Run\(|url:|'url' =>|help|usage|description`
+			`^\s*["'][^"']*["'],?\s*$|"urls?":|UseUrls|\.Run\(|\burl: *["']{2}|'url' =>|help|usage|description`
 	)
 	var found []string
 	look := func(name, text string) {
@@ -91,8 +92,9 @@ func (l *detector) checkLocalhost() {
 	for _, name := range l.settingsFiles() {
 		look(name, when(!l.pages, l.code(name)))
 	}
-	for name, text := range l.sources(programEndings...) {
-		if inProduction(name) && !strings.HasSuffix(name, "environments/environment.ts") {
+	for name, text := range l.sources(slices.Concat(programEndings, pageEndings)...) {
+		replaced := strings.HasSuffix(name, "environments/environment.ts") && l.which(path.Dir(name)+"/*prod*") != ""
+		if inProduction(name) && !replaced && !slices.Contains(l.relinked, name) {
 			look(name, text)
 		}
 	}
@@ -109,6 +111,13 @@ const placeholder = `(?i)your|example|change|replace|placeholder|todo|fill|inser
 // checkPlaceholders names credentials in files with settings that nobody has filled in.
 func (l *detector) checkPlaceholders() {
 	const line = `(?m)^\s*"?([\w.-]*(?i:secret|key|token|password|client-?_?id|smtp\w+))"?\s*[:=] *"?([^"\n]*)`
+	const inCode = `["'<](?i:your[_ -][\w -]*(?:api[_ -]?key|client[_ -]?id|access[_ -]?token|project[_ -]?id))`
+	for name, text := range l.sources(programEndings...) {
+		if line := find(`(?m)^(.*[=:(] *["']?`+inCode+`[\w>-]*["'].*)`, text); line != "" && inProduction(name) &&
+			!matches(`(?i)env|placeholder|==|label`, line) {
+			l.doubt("%s has a placeholder for a key: give it a real value before you deploy", name)
+		}
+	}
 	for _, name := range l.settingsFiles() {
 		var keys []string
 		for _, found := range compiled(line).FindAllStringSubmatch(l.code(name), -1) {
@@ -143,9 +152,10 @@ func (l *detector) checkMail() {
 
 // checkSessions warns of settings with which nobody stays logged in.
 func (l *detector) checkSessions() {
-	name := l.inSource(`(?s)express-session.*\bsecure: *(?:true|process\.env|is|in)`)
-	if name != "" && l.inSource(`trust proxy|\bproxy: *true`) == "" {
-		l.doubt(`%s sends its cookie only over HTTPS, which ends at the routers: add app.set("trust proxy", 1)`, name)
+	name := l.distrustsRouters()
+	if name != "" && !strings.Contains(l.patch, "trust proxy") {
+		l.doubt(`%s sends its cookie only over HTTPS, which ends at the routers: add app.set("trust proxy", 1), or `+
+			"trustProxy for Fastify", name)
 	}
 	const late = `(?m)^if __name__ ==.*\n(?:[ \t].*\n|\n)*?[ \t]+app\.(?:secret_key|config\[.SECRET_KEY)`
 	if name = l.inSource(late); name != "" && l.own == nil {

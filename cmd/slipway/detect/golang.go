@@ -109,7 +109,8 @@ func (g *golang) needs() {
 	}
 	g.migrations()
 	g.answers(".go")
-	g.patch = g.leaveLoopback(`(?:Listen\w*|Run|Start|Server\{\s*Addr:|\b(?:addr|address|(?:listen|server|http)Addr) :?=)\(?\s*(?:"tcp", )?"(localhost|127\.0\.0\.1):`, ".go")
+	g.patch += g.leaveLoopback(`(?:Listen\w*|Run|Start|Server\{\s*Addr:|\b(?:addr|address|(?:listen|server|http)Addr) :?=)`+
+		`\(?\s*(?:"tcp", )?(?:fmt\.Sprintf\()?"(localhost|127\.0\.0\.1):`, ".go")
 }
 
 // opened leaves out the drivers for SQL that the source only imports, if it names those that it opens.

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 const (
@@ -135,41 +134,4 @@ func (l *detector) serve(s stack, usual int) {
 		l.check("no file tells the port of the server: it must listen on the one in the variable PORT, at all addresses")
 	}
 	l.listen(port, from)
-}
-
-// leaveLoopback is for a server that listens only for its own container, where no request arrives. It returns the step
-// that changes the address in the image. The group of the pattern is the address.
-func (l *detector) leaveLoopback(pattern string, endings ...string) string {
-	name, address := l.search(pattern, endings...)
-	if name == "" {
-		return ""
-	}
-	call := compiled(pattern).FindString(l.code(name))
-	call = call[strings.LastIndex(call, "\n")+1:]
-	at := strings.LastIndex(call, address)
-	all := cmp.Or(when(strings.Contains(address, ","), "0, 0, 0, 0"), "0.0.0.0")
-	return l.listenEverywhere(name, call, call[:max(at, 0)]+all+call[max(at, 0)+len(address):])
-}
-
-// listenEverywhere returns the step that replaces a text in a file, so that its server gets requests.
-func (l *detector) listenEverywhere(name, text, with string) string {
-	if l.own != nil {
-		l.lacks = "a server that listens at all addresses"
-		l.check("%s listens on localhost, where no request arrives; use 0.0.0.0", name)
-		return ""
-	}
-	l.decide("0.0.0.0 in the image", name+" listens on localhost")
-	return l.replaceStep(name, text, with)
-}
-
-// replaceStep returns the step that replaces a text in the image's copy of a file.
-func (l *detector) replaceStep(name, text, with string) string {
-	script := "s|" + compiled(`[\[\]\\.*^$|]`).ReplaceAllString(text, `\$0`) + "|" +
-		compiled(`[\\&|]`).ReplaceAllString(with, `\$0`) + "|"
-	return "RUN sed -i " + commandLine([]string{script, "/" + path.Join(l.sourceDir(), name)}) + "\n"
-}
-
-// sourceDir returns the directory that has the source in our image, or in its stage for the build.
-func (l *detector) sourceDir() string {
-	return cmp.Or(when(l.workdir == phpRoot, phpRoot[1:]), when(l.which("go.mod", "Cargo.toml") != "", "src"), "app")
 }

@@ -58,6 +58,7 @@ func (p *php) laravelVariables(example map[string]string) {
 			delete(p.uses, name)
 		}
 	}
+	p.laravelReads()
 	p.generate("APP_KEY", 0, from)
 	if p.requires("tymon/jwt-auth") || p.requires("php-open-source-saver/jwt-auth") {
 		p.generate("JWT_SECRET", 64, "jwt-auth in composer.json")
@@ -91,5 +92,22 @@ func (p *php) laravelVariables(example map[string]string) {
 	}
 	if p.mentions(`Mail::|->notify\(|MustVerifyEmail|Password::send`, ".php") {
 		p.check("the app sends mail: set MAIL_MAILER and the other variables of config/mail.php with slipway env set")
+	}
+}
+
+// laravelReads notes the variables that the authors have added to those of a new app.
+func (p *php) laravelReads() {
+	for name, text := range p.sources(".php") {
+		for line := range strings.Lines(when(matches(`^(?:app|routes)/|^config/(?:services|database)\.php`, name), text)) {
+			const usual = `^(?:APP|DB|DATABASE|MYSQL_ATTR|REDIS|MAIL\w*|POSTMARK|RESEND|AWS|SES|SLACK|SPARKPOST)_`
+			if variable := find(`\benv\(["'](\w+)`, line); variable != "" && !matches(usual, variable) {
+				p.readLine(name, line, false)
+			}
+		}
+	}
+	if name := p.inSource(`disk\(["']s3["']\)`); name != "" {
+		for _, variable := range strings.Fields("AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_DEFAULT_REGION AWS_BUCKET") {
+			p.about(variable, name).bare = true
+		}
 	}
 }

@@ -50,6 +50,7 @@ func (l *detector) mongoService() {
 	l.Resources = slices.DeleteFunc(l.Resources, func(r Resource) bool { return r.Name == "mongodb" })
 	l.generate("MONGO_ROOT_PASSWORD", 0, "MongoDB")
 	if !l.hasValue(l.mongoURL()) {
+		l.lacks = "the address of MongoDB"
 		l.set("MONGODB_URL", l.mongoURL(), "MongoDB")
 		l.check("no file reads the address of MongoDB from a variable: make the app use MONGODB_URL%s", l.connectsIn())
 	}

@@ -180,6 +180,10 @@ func (n *node) base() string {
 
 func (n *node) image() error {
 	n.ignoreBuilt()
+	if !n.pages && n.framework == nil {
+		port, _ := n.port()
+		n.relink(port)
+	}
 	base := n.base()
 	if n.pages {
 		n.pagesImage(base)
@@ -196,7 +200,7 @@ func (n *node) image() error {
 	if n.app.uses("@nestjs/core") && matches(`^node dist/main`, n.server) { // with sources beside src, it ends up there
 		build += "RUN [ -e dist/main.js ] || ln -s src/main.js dist/main.js\n"
 	}
-	build += n.linkData(scriptEndings...) + when(n.framework == nil || n.sqlite, writable)
+	build += n.linkData(scriptEndings...) + when(n.framework == nil || n.sqlite || n.atStart != "", writable)
 	if matches(`dotenv|env-cmd|--env-file`, n.read(n.app.in("package.json"))) && len(n.dotenv) == 0 { // some insist
 		base += "RUN touch .env\n"
 	}

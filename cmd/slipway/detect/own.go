@@ -211,7 +211,7 @@ func (l *detector) fitDockerfile() {
 	d := l.own
 	if d == nil {
 		for i := range l.Services {
-			l.Services[i].Direct = false // ours have no ENTRYPOINT
+			l.Services[i].Direct = false // ours run any command
 		}
 		return
 	}

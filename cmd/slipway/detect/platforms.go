@@ -23,6 +23,7 @@ type elsewhere struct {
 	env             map[string]variable
 	timers          []Timer
 	needs           []Resource
+	nearby          []string // variables with an address on localhost
 	rest            []string // what has no counterpart here, besides the settings that were not taken
 }
 
@@ -54,6 +55,8 @@ func (e *elsewhere) setEnv(name, value string) {
 		value = ownHost
 	case matches(`^(?:APP|SITE|BASE|PUBLIC|AUTH|NEXTAUTH)_URL$|^ORIGIN$`, name) && matches(`^https://`+host+`/?$`, value):
 		value = ownURL
+	case matches(`://(?:`+local+`)`, value):
+		e.nearby = append(e.nearby, name)
 	}
 	e.env[name] = variable{value: value}
 }
@@ -79,6 +82,9 @@ func (l *detector) readPlatforms() {
 		p.read(e, s)
 		l.platforms = append(l.platforms, e)
 		l.nameRest(p.file, s, e.rest)
+		if len(e.nearby) > 0 {
+			l.check("%s gives %s an address on localhost: change that in slipway.yml", p.file, strings.Join(e.nearby, ", "))
+		}
 	}
 	for _, name := range l.glob("netlify.toml", "vercel.json", "app.yaml", "nixpacks.toml", "Aptfile", "Procfile.*") {
 		if !matches(`^Procfile\.(?:dev|windows|local)`, name) {

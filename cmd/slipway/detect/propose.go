@@ -143,6 +143,10 @@ type detector struct {
 	restartWorkers bool
 	// patch has the steps that change addresses on localhost in the image's copy of the source.
 	patch string
+	// relinked are the pages in which that copy calls the app by its own address.
+	relinked []string
+	// atStart has the commands that each process of our image runs first.
+	atStart string
 	// unbaked are sources whose variables SvelteKit would put into the image.
 	unbaked []string
 	// built are the directories with a package.json that the image builds besides the app.
@@ -264,8 +268,10 @@ func (l *detector) propose() (*Proposal, error) {
 	l.readmeVariables()
 	l.keepFiles()
 	l.fillVariables()
+	l.copySamples()
 	l.patchDatabase()
 	l.connectByDriver()
+	l.fillSections()
 	if l.own != nil {
 		l.ownPort(s)
 	} else if err := s.image(); err != nil {
@@ -405,6 +411,7 @@ func (l *detector) finish() {
 	if day := l.packagesBefore(); day != "" && strings.Contains(l.Dockerfile, day) {
 		l.decide("packages from before "+day, "the last commit, and no lock file")
 	}
+	l.addEntrypoint()
 	l.fitDebian()
 	l.checkDatabase()
 	l.checkRedis()

@@ -73,6 +73,7 @@ redis redis django-redis rq django-rq arq channels-redis aioredis`
 
 func (p *python) needs() {
 	p.readUses(".py")
+	p.packageVariables(cmp.Or(p.list.file, "the imports"), p.list.has)
 	found := drivers(pythonDrivers, cmp.Or(p.list.file, "the imports"), p.list.has)
 	if strings.Contains(p.list.packages["celery"], "redis") {
 		found = append(found, driver{"redis", "celery[redis] in " + p.list.file})
@@ -213,6 +214,7 @@ func (p *python) image() error {
 		p.decide(names+" in the image", "not in "+cmp.Or(p.list.file, "a list"))
 	}
 	p.ignore = append(p.ignore, "**/__pycache__", ".venv", "venv", "**/*.sqlite3")
+	p.relink(number(cmp.Or(when(p.list.has("flask"), "5000"), "8000"))) // those of the servers for developers
 	install += p.patch
 	env, build := "PYTHONUNBUFFERED=1 HOME=/tmp", ""
 	if _, file := p.findObject(); p.manage == "" && file != "" && p.root(file) != "." {

@@ -53,6 +53,7 @@ const rubyDrivers = "postgres pg\nmysql mysql2 trilogy\nsqlite sqlite3\nmongodb 
 
 func (r *ruby) needs() {
 	r.readUses(".rb", ".ru", ".yml")
+	r.packageVariables("Gemfile", func(name string) bool { return r.uses(name) })
 	r.databases(drivers(rubyDrivers, "Gemfile", func(name string) bool { return r.uses(name) }))
 	if r.isRails {
 		r.rails()

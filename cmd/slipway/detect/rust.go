@@ -92,7 +92,8 @@ func (r *rust) needs() {
 	r.databases(drivers(rustDrivers, "Cargo.toml", r.feature))
 	r.web.Listens = true
 	if !r.uses("rocket") {
-		r.patch = r.leaveLoopback(`(?:bind|from|run|listen|new)\(\(?[\["](localhost|127\.0\.0\.1|127, 0, 0, 1)`, ".rs")
+		r.patch += r.leaveLoopback(`(?:(?:bind|from|run|listen|new)\(|\b(?i:(?:bind_|listen_)?addr(?:ess)?)(?:: [&\w]+)? = )`+
+			`&?(?:format!)?\(?[\["]?(localhost|127\.0\.0\.1|127, 0, 0, 1)`, ".rs")
 	}
 }
 

@@ -8,7 +8,31 @@ import (
 )
 
 // sampleMark is what the name of a sample has more than the file that is made from it.
-const sampleMark = `[._-](?:example|sample|dist|template)\b`
+const sampleMark = `[._-](?:example|sample|dist|template)\b|^(?:_|(?:example|sample)[._-])`
+
+// madeFrom returns the file that developers make from a sample; for any other file, that one.
+func madeFrom(sample string) string {
+	return path.Join(path.Dir(sample), compiled(sampleMark).ReplaceAllString(path.Base(sample), ""))
+}
+
+// copySamples makes the missing sources that have only the address of the database from their samples. The image then
+// changes that address like any other. A sample with a secret is left to the user.
+func (l *detector) copySamples() {
+	if l.own != nil || l.database() == nil {
+		return
+	}
+	for _, sample := range l.names {
+		name := madeFrom(sample)
+		if name == sample || l.has(name) || matches(`(?i)secret|key|salt|token|admin|http`, l.code(sample)) ||
+			len(partChanges(name, l.code(sample))) == 0 || l.importer(name) == "" {
+			continue
+		}
+		root := "/" + l.sourceDir() + "/"
+		l.patch += "RUN cp " + commandLine([]string{root + sample, root + name}) + "\n"
+		l.names, l.texts[name], l.texts[sample] = append(l.names, name), l.read(sample), ""
+		l.decide(name+" in the image", sample)
+	}
+}
 
 // buildNames reports whether the Dockerfile does something with a file.
 func (l *detector) buildNames(name string) bool {
@@ -21,7 +45,7 @@ func (l *detector) checkImports() (missing []string) {
 		l.index()
 	}
 	for _, sample := range l.names {
-		name := path.Join(path.Dir(sample), compiled(sampleMark).ReplaceAllString(path.Base(sample), ""))
+		name := madeFrom(sample)
 		if name == sample || l.has(name) || l.buildNames(sample) {
 			continue
 		}
@@ -38,6 +62,10 @@ func (l *detector) importer(name string) string {
 	stem := strings.TrimSuffix(name, path.Ext(name))
 	if l.which(stem, stem+".[jt]s", stem+".[jt]sx") != "" { // the import may mean that
 		return ""
+	}
+	if path.Ext(name) == ".php" {
+		file := `["'/]` + regexp.QuoteMeta(path.Base(name))
+		return when(l.inSource(`(?:file_exists|is_file)\(.*`+file) == "", l.inSource(`(?:require|include).*`+file))
 	}
 	if path.Ext(name) == ".py" { // an import that is indented may be allowed to fail
 		module := regexp.QuoteMeta(path.Base(stem))
@@ -58,7 +86,7 @@ func (l *detector) importer(name string) string {
 func (l *detector) checkSamples() {
 	missing := l.checkImports()
 	for _, sample := range l.glob("*", "conf*/*", "src/main/resources/*", "*/*settings*", "src/conf*/*") {
-		name := compiled(sampleMark).ReplaceAllString(sample, "")
+		name := madeFrom(sample)
 		if name != sample && !slices.Contains(missing, name) &&
 			matches(`(?i)conf|settings|database|secrets|application|keys`, path.Base(name)) &&
 			!matches(`(?i)env|local|test|docker|nginx`, name) && !l.has(name) && l.gitIgnores(name) && !l.pages &&

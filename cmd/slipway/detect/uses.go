@@ -18,10 +18,19 @@ type use struct {
 	// read says that the source reads it; bare, somewhere without a default; strict, that the app fails without it.
 	read, bare, strict bool
 	fallback           string // the default in the source, if that is a text
+	blank              bool   // that default is the empty text
+	nearby             bool   // it is an address on localhost, also one that is computed
 	open               bool   // the user may have to set it
 	optional           bool   // a schema of the variables says that the app runs without it
 	signs              bool   // the app signs its own tokens or cookies with it
 	baked              bool   // the build puts its value into the program
+}
+
+// lacksCredential reports whether a variable is for the key of another service, and its default only stands for one.
+func (u *use) lacksCredential(name string) bool {
+	value := cmp.Or(when(u.kept, u.example), u.fallback)
+	return matches(`(?:API_?KEY|SECRET(?:_KEY)?|_TOKEN|CLIENT_ID)$`, name) &&
+		(u.blank && value == "" || matches(placeholder, value))
 }
 
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
@@ -40,6 +49,7 @@ func (l *detector) reads(name string) bool { return l.uses[name] != nil }
 var (
 	scriptEndings  = []string{".js", ".mjs", ".cjs", ".jsx", ".ts", ".mts", ".tsx", ".vue", ".svelte", ".astro", ".prisma"}
 	programEndings = slices.Concat(scriptEndings, strings.Fields(".py .rb .go .rs .ex .exs .php .java .kt .cs .fs"))
+	pageEndings    = strings.Fields(".html .ejs .hbs .pug")
 	codeEndings    = slices.Concat(programEndings, []string{".properties", ".yml", ".yaml"})
 )
 
@@ -68,6 +78,7 @@ func (l *detector) readUses(endings ...string) {
 				l.readLine(name, line, branch)
 			}
 		}
+		l.readGuards(name, text)
 		l.readLists(name, text)
 	}
 }
@@ -80,10 +91,13 @@ func (l *detector) readLine(file, line string, branch bool) {
 			before, after := line[:at[2]], line[at[3]:]
 			u := l.about(line[at[2]:at[3]], file)
 			u.read, u.reader = true, file
-			u.signs = u.signs || matches(`jwt\.(?:sign|verify|encode|decode)\(|SignedString\(|cookieParser\(|NewCookieStore\(`, before)
+			u.signs = u.signs || matches(`jwt\.(?:sign|verify|encode|decode)\(|SignedString\(|cookieParser\(|app\.secret_key *=|\[.SECRET_KEY.\] *=|`+
+				`NewCookieStore\(`, before)
 			const orElse = `^(?:["']\s*,\s*(?:default\s*=\s*)?|["']?[\])]*(?: as \w+)?[\s)]*(?:\|\||\?\?|\?:|or\b|\{|\.unwrap_or\w*\()\s*)`
 			raises := matches(`^["']\)\s*(?:\|\|\s*(?:raise|$)|\.expect|\.unwrap\(\)|\?)`, after)
 			if !raises && (matches(orElse, after) && !matches(`^["'],\s*cast=[^,]*$`, after) || matches(`(?i)default`, after)) {
+				u.blank = u.blank || matches(orElse+`(?:""|'')`, after)
+				u.nearby = u.nearby || matches(orElse+`f?.https?://(?:`+local+`)`, after)
 				if u.fallback == "" {
 					u.fallback = find(orElse+`["']([^"']*)["']|[dD]efault:"([^"]*)"`, after)
 				}
@@ -99,6 +113,24 @@ func (l *detector) readLine(file, line string, branch bool) {
 			fails = fails && !strings.Contains(after, " in os.environ")
 			u.strict = u.strict || fails && !branch &&
 				(settings || path.Base(file) == "main.rs" || line[0] != ' ' && line[0] != '\t')
+		}
+	}
+}
+
+// readGuards notes the variables without which a file gives up, and those that it reads by a constant or an option.
+func (l *detector) readGuards(file, text string) {
+	const (
+		guard  = `if \(!process\.env\.(\w+)\)\s*\{?\s*throw`
+		option = `#\[(?:clap|arg)\((?:\w+, *)*env(?:, *\w+)*\)\]\s*(?:pub )?(\w+): *String`
+		named  = `(?:Getenv|LookupEnv|env::var)\((?:\w+(?:\.|::))*(\w+)\)`
+	)
+	for _, name := range findAll(guard+"|"+option, text) {
+		u := l.about(strings.ToUpper(name), file)
+		u.read, u.bare = true, true
+	}
+	for _, constant := range findAll(named, text) {
+		if _, name := l.search(`\b`+constant+`(?:: &str| string)? *= "([A-Z][A-Z0-9_]+)"`, path.Ext(file)); name != "" {
+			l.about(name, file).read = true
 		}
 	}
 }

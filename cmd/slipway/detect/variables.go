@@ -57,13 +57,14 @@ const (
 		`CI_\w+|HOSTNAME|SYSTEMROOT|APPDATA|HTTPS?_PROXY|REQUEST_(?:URI|PATH|METHOD)|REDIRECT_HTTP\w+|RELEASE_NAME|SCRIPT_NAME|REMOTE_ADDR|HTTPS|HTTP_(?:X_\w+|CF_\w+|USER_AGENT|AUTHORIZATION|REFERER|ACCEPT\w*))$`
 	// ownSecret is one that nobody but the app has to know.
 	ownSecret = `^(?:(?:APP|DJANGO|FLASK|AUTH|NEXTAUTH|BETTER_AUTH|PAYLOAD|HMAC|TOKEN|GUARDIAN|DEVISE|ACCESS|REFRESH|` +
-		`SECURITY|HONEYPOT|(?:\w+_)?(?:JWT|SESSION|COOKIE|CSRF)(?:_\w+)?|AUTH_(?:REFRESH|FORGOT|CONFIRM)\w*|` +
+		`SECURITY|HONEYPOT|(?:\w+_)?(?:JWT|SESSIONS?|COOKIE|CSRF)(?:_\w+)?|AUTH_(?:REFRESH|FORGOT|CONFIRM)\w*|` +
 		`(?:ACCESS|REFRESH|API|TRANSFER|ACTIVATION|RESET)_TOKEN)_(?:SECRET(?:_KEY)?|SALT)|SECRET(?:_KEY(?:_BASE)?|_TOKEN)?|` +
-		`(?:JWT|HMAC|SESSION|SIGNING|JWT_SIGNING)_KEY|NUXT_SESSION_PASSWORD|SECURITY_PASSWORD_SALT)$`
+		`(?:JWT|HMAC|SESSION|COOKIE|SIGNING|JWT_SIGNING)_KEY|JWT_?SECRET(?:_(?:ACCESS|REFRESH))?|` +
+		`NUXT_SESSION_PASSWORD|SECURITY_PASSWORD_SALT)$`
 	credential   = `KEY|SECRET|TOKEN$|PASS|_ID$|CLIENT_?ID|DSN|_SID$|USER|MAIL|SMTP|BUCKET|ACCOUNT|WEBHOOK|CREDENTIAL|SERVICE_ROLE`
 	databasePart = `^(?:\w+_)??(DB|DATABASE|POSTGRES|POSTGRESQL|PG|MYSQL|MARIADB|SQL|SQLALCHEMY_DATABASE|TYPEORM|REDIS|MONGO|MONGODB)_?` +
 		`(?:DB_|SERVICE_)?(HOST|HOSTNAME|SERVER|PORT|USER|USERNAME|PASS|PASSWORD|PWD?|NAME|DATABASE|DB|ADDR|ADDRESS|URL|URI|DSN|SOURCE|` +
-		`CONNECTION_STRING|CONNECTION_URL|PRISMA_URL|URL_NON_POOLING|URL_UNPOOLED|SSL_?MODE)$`
+		`CONN(?:ECTION)?_?STRING|CONNECTION_UR[LI]|PRIVATE_URL|PRISMA_URL|URL_NON_POOLING|URL_UNPOOLED|SSL_?MODE)$`
 	// redisPart is for apps that have an address of Redis for each purpose.
 	redisPart = `^REDIS_\w+_(HOST|PORT|PASS|PASSWORD)$`
 	local     = `localhost|127\.0\.0\.1`
@@ -170,9 +171,8 @@ func (l *detector) fill(name string, u *use) bool {
 		}
 		l.generate(name, length, u.from)
 	case l.own != nil && l.own.env[name] != "":
-	case matches(`^(?:APP|SITE|BASE|PUBLIC|AUTH|NEXTAUTH|BETTER_AUTH|SERVER|ROOT|APP_BASE|WEBSITE|DEFAULT)_UR[LI]$|^(?:ORIGIN|SITE_ROOT)$`, name) &&
-		!l.pages && (example == "" && (u.bare || u.optional) || matches(`^https?://(?:`+local+`)[:\d]*/?$`, example)):
-		l.set(name, ownURL, u.from)
+	case l.ownAddress(name, u) != "":
+		l.set(name, l.ownAddress(name, u), u.from)
 	case matches(`ALLOWED_HOSTS$`, name) && !strings.Contains(example, "["):
 		l.set(name, "*", u.from) // the routers pass on only requests for the app
 	case matches(`(?:^|_)(?:DB|DATABASE)_(?:DIALECT|TYPE|DRIVER)$`, name) && l.database() != nil && u.read &&
@@ -193,6 +193,25 @@ func (l *detector) fill(name string, u *use) bool {
 		return false
 	}
 	return true
+}
+
+// ownAddress returns the value for a variable that tells the app where its users reach it; "" for any other.
+func (l *detector) ownAddress(name string, u *use) string {
+	const (
+		whole = `^(?:APP|SITE|BASE|PUBLIC|AUTH|NEXTAUTH|BETTER_AUTH|SERVER|ROOT|(?:APP|PUBLIC|SITE|AUTH0)_BASE|WEBSITE|` +
+			`DEFAULT|EXTERNAL)_UR[LI]$|^(?:ORIGIN|SITE_ROOT)$`
+		near = `^https?://(?:` + local + `)[:\d]*`
+	)
+	switch example := cmp.Or(u.example, u.fallback); {
+	case l.pages:
+	case matches(whole, name) && example == "" && (u.bare || u.optional || u.nearby),
+		matches(whole+`|^(?:(?:APP|PUBLIC|SITE)_(?:HOST|DOMAIN|ORIGIN)|DOMAIN(?:_URL)?|HOST_URL|URL)$`, name) &&
+			matches(near+`/?$`, example):
+		return ownURL + when(strings.HasSuffix(example, "/"), "/")
+	case matches(`(?:CALLBACK|REDIRECT)_UR[LI]$`, name) && matches(near+`/[\w/-]*callback[\w/-]*$`, example):
+		return ownURL + find(near+`(.*)`, example)
+	}
+	return ""
 }
 
 // fillHost sets a variable such as APP_HOST. Where the command says what to listen on, it is the public name.
@@ -220,9 +239,11 @@ func (l *detector) takeExample(name string, u *use) bool {
 			matches(`^(?:\d{1,3}[smhd]?|true|false)$`, u.example) && matches(`EXPIR|TTL|LENGTH|ROUNDS|ENABLE`, name)) &&
 		!matches(placeholder, u.example) &&
 		!matches(`(?i)`+local+`|\b(?:test|dev|development)(?:$|/)|[<{$\[]|^[a-z+]+://[^/.]*(?:/|$)|@`, u.example)
-	nearby := matches(local, cmp.Or(u.example, u.fallback))
+	nearby := matches(local, cmp.Or(u.example, u.fallback)) || u.nearby && u.example == ""
 	built := l.isPublic(name) || u.baked
 	switch {
+	case u.read && !u.strict && u.lacksCredential(name):
+		return false
 	case u.kept && u.example != "" && !nearby:
 	case u.optional && !nearby && !usable:
 		return !matches(credential, name)

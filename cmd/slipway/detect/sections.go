@@ -1,0 +1,89 @@
+package detect
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// Many programs read the address of their database from a file of settings, which knows no variables. The image fills
+// in its copy of that file when a process starts, so that no image has the password.
+
+// sectionKeys match the keys of such a file, for each part of an address.
+var sectionKeys = [][2]string{
+	{"HOST", `host(?:name)?|addr(?:ess)?`}, {"PORT", `port`}, {"USER", `user(?:_?name)?`}, {"PASS", `pass(?:word|wd)?`},
+	{"NAME", `(?:database|db)?[_-]?name|database`},
+}
+
+// fillSections notes the commands that fill in the addresses of the database and of Redis.
+func (l *detector) fillSections() {
+	if l.which("pom.xml", "build.gradle*", "Gemfile", "mix.exs", "*.sln*", "*.csproj", "composer.json", "*.php") != "" {
+		return
+	}
+	wired := l.wired
+	for _, name := range l.settingsFiles() {
+		if name == "config/config.json" && strings.Contains(l.read(name), "use_env_variable") && l.database() != nil {
+			l.wired = l.wired || strings.Contains(l.read(name), `"DATABASE_URL"`)
+			continue
+		}
+		if l.database() != nil && !wired && l.fillSection(name, `database|db|mysql|postgres\w*|production`, "DATABASE") {
+			l.wired = true
+		}
+		if l.resource("redis") != nil && !l.reads("REDIS_URL") && l.fillSection(name, `redis`, "REDIS") {
+			l.about("REDIS_URL", name)
+		}
+	}
+}
+
+// fillSection does that for the section of a file with one of some titles. It reports false unless that is complete.
+func (l *detector) fillSection(name, titles, resource string) bool {
+	section := find(`(?mi)^([ \t]*["\[]?(?:`+titles+`)(?:\]|"?: *\{?) *\n(?:.*\w"? *(?:=|: *[^\s{]).*\n|[ \t]*(?:[#;].*)?\n)+)`,
+		l.read(name)+"\n")
+	title, body, _ := strings.Cut(section, "\n")
+	script, parts := "", ""
+	for _, k := range sectionKeys {
+		found := compiled(`(?mi)^[ \t]*("?(?:db_?)?(?:` + k[1] + `)"? *[:=]) *(.*?)(,?)(?: +#.*)?$`).FindStringSubmatch(body)
+		if found == nil || k[0] == "HOST" && !matches(`^["']?(?:`+local+`|\w+)(?::\d+)?["']?$`, found[2]) {
+			continue
+		}
+		value := "$" + resource + "_" + k[0] + when(k[0] == "HOST" && matches(`:\d`, found[2]), ":$"+resource+"_PORT")
+		if path.Ext(name) != ".ini" && (k[0] != "PORT" || !matches(`^\d`, found[2])) {
+			value = `"` + value + `"`
+		}
+		key := `^\([[:space:]]*` + found[1] + `\)`
+		script += " \\\n  -e \"" + strings.ReplaceAll(fmt.Sprintf(`/^%s[[:space:]]*\$/,/%s/s|%[2]s.*|\1 %s|`,
+			strings.ReplaceAll(title, "[", `\[`), key, value+found[3]), `"`, `\"`) + `"`
+		parts += k[0]
+	}
+	if !matches(cmp.Or(when(resource == "REDIS", `^HOST.*PASS`), `^HOST.*USERPASSNAME`), parts) || l.isEmbedded(name) {
+		return false
+	}
+	if l.own != nil {
+		l.lacks = "the addresses of the rack in " + name
+		return false
+	}
+	l.atStart += "sed -i" + script + " " + commandLine([]string{"/app/" + name}) + "\n"
+	l.decide("each process writes the addresses of the rack into its "+name, "that file has those of a developer")
+	return true
+}
+
+// isEmbedded reports whether a compiler may put a file into the program.
+func (l *detector) isEmbedded(file string) bool {
+	for name := range l.sources(".go", ".rs", ".ts") {
+		if matches(`(?:go:embed|include_str!|import ).*(?:`+regexp.QuoteMeta(path.Base(file))+`|\*\`+path.Ext(file)+`)`,
+			l.read(name)) {
+			return true
+		}
+	}
+	return false
+}
+
+// addEntrypoint lets the last stage of our image run the commands of fillSections.
+func (l *detector) addEntrypoint() {
+	if at := strings.LastIndex(l.Dockerfile, "USER 1000\n"); l.atStart != "" && at >= 0 {
+		l.Dockerfile = l.Dockerfile[:at] + "COPY <<\"EOF\" /rack-start\nset -e\n" + l.atStart +
+			"exec \"$@\"\nEOF\nENTRYPOINT [\"sh\", \"/rack-start\"]\n" + l.Dockerfile[at:]
+	}
+}
