@@ -138,6 +138,23 @@ func databaseURL(scheme string) string {
 	return scheme + "://${DATABASE_USER}:${DATABASE_PASS}@${DATABASE_HOST}:${DATABASE_PORT}/${DATABASE_NAME}"
 }
 
+// extendPostgres takes another image for an app that needs an extension which the usual one lacks.
+func (l *detector) extendPostgres() {
+	const needs = `(?i)(?:create extension (?:if not exists )?|enable_extension )\W*(vector|postgis)\b|\b(Vector)Extension\(`
+	r := l.database()
+	if r.Type != "postgres" || r.Image != "" {
+		return
+	}
+	switch name, extension := l.search(needs, append([]string{".sql"}, programEndings...)...); strings.ToLower(extension) {
+	case "vector":
+		r.Image, r.Version = "pgvector/pgvector:pg"+cmp.Or(r.Version, "17"), ""
+		l.decide("pgvector", name)
+	case "postgis":
+		r.Type, r.Version = "postgis", ""
+		l.decide("PostGIS", name)
+	}
+}
+
 // checkDatabase says what stands between the app and its data.
 func (l *detector) checkDatabase() {
 	if l.database() == nil {
@@ -150,6 +167,7 @@ func (l *detector) checkDatabase() {
 		l.checkOtherTables()
 		return
 	}
+	l.extendPostgres()
 	if !l.wired {
 		l.lacks = "the address of the database"
 		l.check("no file reads the address of the database from a variable: make the app use DATABASE_URL, or "+

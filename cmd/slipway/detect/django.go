@@ -73,7 +73,8 @@ func (p *python) django(found []driver) {
 	if name := p.which(path.Join(p.origin, "*.sqlite3")); name != "" {
 		p.check("the app starts without the rows of %s; to take them along, use manage.py dumpdata and loaddata", name)
 	}
-	p.migrate("python manage.py migrate --noinput"+when(p.lacksMigrations(), " --run-syncdb"), p.manage)
+	p.migrate("python manage.py migrate --noinput"+when(p.lacksMigrations(), " --run-syncdb")+
+		when(strings.Contains(text, "db.DatabaseCache"), " && python manage.py createcachetable"), p.manage)
 	if !p.list.has("whitenoise") {
 		p.extra = append(p.extra, "whitenoise")
 	}
@@ -237,6 +238,9 @@ func (p *python) djangoMediaFiles() string {
 func (p *python) djangoBuild() string {
 	p.about(p.djangoSecret(), p.settings).read = true
 	compress := when(matches(`COMPRESS_OFFLINE\s*=`, p.settingsText()), " && python manage.py compress --force")
+	if text := p.settingsText(); strings.Contains(text, "django.contrib.") && !matches(`staticfiles|import \*`, text) {
+		return p.djangoMediaFiles()
+	}
 	return p.buildStep("python manage.py collectstatic --noinput"+compress+
 		" && mkdir -p /static && chown -R 1000 /static") + p.djangoMediaFiles()
 }

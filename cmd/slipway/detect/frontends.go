@@ -47,7 +47,8 @@ func (l *detector) isServed(p packageJSON, endings []string) bool {
 func (l *detector) buildFrontends(apart string, endings ...string) (steps string) {
 	root, scripts := packageJSON{l.loosely("package.json"), "."}, ""
 	for _, s := range root.all("scripts") {
-		scripts += when(apart == "" && matches(`^(?:pre|post|heroku-post)?(?:build|install)`, s.key), s.scalar+"\n")
+		scripts += when(apart == "" && matches(`^(?:pre|post|heroku-post)?(?:build|install)$`, s.key),
+			root.expanded(s.key)+"\n")
 	}
 	for _, p := range l.frontends() {
 		i := l.installerOf(p)

@@ -23,15 +23,8 @@ type golang struct {
 
 func openGo(l *detector) (stack, error) {
 	g := &golang{detector: l}
-	var dirs, servers []string
-	for name, text := range l.sources(".go") {
-		dir := path.Dir(name)
-		if matches(`(?m)^package main\b`, text) && !matches(`(?m)^// ?(?:go:|\+)build (?:ignore|tools|mage)`, l.read(name)) &&
-			!slices.Contains(dirs, dir) && (dir == "." || dir == l.Program || !l.has(dir+"/go.mod")) {
-			dirs = append(dirs, dir)
-		}
-	}
-	slices.Sort(dirs)
+	var servers []string
+	dirs := l.goPrograms()
 	command, _ := l.webCommand()
 	main := ""
 	for _, dir := range dirs {
@@ -61,6 +54,11 @@ func openGo(l *detector) (stack, error) {
 	if len(servers) == 0 && len(listening) == 1 {
 		servers = listening
 	}
+	if len(servers) == 0 {
+		servers = slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool {
+			return matches(aside+`|migrat|seed|\b(?:gen|cli|worker)$`, dir)
+		})
+	}
 	if at := slices.IndexFunc(dirs, g.listens); at > 0 { // the first one is suggested
 		dirs = slices.Concat(dirs[at:at+1], dirs[:at], dirs[at+1:])
 	}
@@ -70,6 +68,19 @@ func openGo(l *detector) (stack, error) {
 	var err error
 	g.dir, err = l.choose(dirs)
 	return g, err
+}
+
+// goPrograms returns the directories of the module that have a program.
+func (l *detector) goPrograms() (dirs []string) {
+	for name, text := range l.sources(".go") {
+		dir := path.Dir(name)
+		if matches(`(?m)^package main\b`, text) && !matches(`(?m)^// ?(?:go:|\+)build (?:ignore|tools|mage)`, l.read(name)) &&
+			!slices.Contains(dirs, dir) && (dir == "." || dir == l.Program || !l.has(dir+"/go.mod")) {
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	return dirs
 }
 
 // listens reports whether the program in a directory starts a server, and not one for developers.
@@ -182,7 +193,8 @@ COPY --from=build /out bin
 %s%s%sENV PATH=/app/bin:$PATH
 USER 1000
 CMD %s
-`, version, tool+g.modules()+g.patch, assets+g.generated(assets != ""), build, commandLine(targets), files+migrations, writes,
+`, version, tool+g.modules()+g.patch, assets+g.swagger()+g.generated(assets != ""),
+		build, commandLine(targets), files+migrations, writes,
 		g.ownVolumes("1000"), list(g.command()))
 	if command, _ := g.webCommand(); command == "" && !g.mentions(`[lL]isten\w*\(|\.Run\(|\.Start\w*\(|\.Serve\(`, ".go") {
 		g.check("no file starts a server, so web has no port: set one in slipway.yml, if it answers requests")
@@ -223,6 +235,18 @@ func (g *golang) generated(hasAssets bool) string {
 	return ""
 }
 
+// swagger returns the step that makes the package docs, if the program imports it and the source lacks it.
+func (g *golang) swagger() string {
+	version := find(`swaggo/swag (v\S+)`, g.read("go.mod"))
+	if version == "" || g.which("docs/*.go") != "" || !g.imports(find(`(?m)^module (\S+)`, g.read("go.mod"))+"/docs") {
+		return ""
+	}
+	name, _ := g.search(`(?m)^func main\(`, ".go")
+	g.decide("swag init", "the source lacks the package docs")
+	return "RUN go run github.com/swaggo/swag/cmd/swag@" + version + " init --parseDependency --generalInfo " +
+		commandLine([]string{cmp.Or(g.which(path.Join(g.dir, "main.go")), name)}) + "\n"
+}
+
 // modules returns the steps that fetch the modules and copy the source.
 func (g *golang) modules() string {
 	switch {
@@ -247,8 +271,10 @@ func (l *detector) filesToRead(ending string) (steps string) {
 			matches(`^(?:go\.|Cargo\.|vendor$|node_modules$|target$|bin$|tests?$)`, name) {
 			continue
 		}
-		stem := when(matches(`^(?:config|app|settings|Rocket)\.(?:ya?ml|toml|json|env|ini)$`, name), "|.")
-		if from, _ := l.search("[\"`](?:\\./)?"+regexp.QuoteMeta(name)+"[\"`/]"+stem, ending); from != "" {
+		stem := when(matches(`^(?:config|app|settings|Rocket)\.(?:ya?ml|toml|json|env|ini)$|`+
+			`^(?:templates|views|static|public|assets|locales|conf)$`, name), "|.") // frameworks know these
+		if from, _ := l.search("[\"`](?:file:/*|%s/|\\{\\}/)?(?:\\./)?"+
+			regexp.QuoteMeta(name)+"[\"`/]"+stem, ending); from != "" {
 			steps += fmt.Sprintf("COPY %s %[1]s\n", name)
 			l.decide(name+" in the image", from)
 		}

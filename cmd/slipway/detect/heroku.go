@@ -4,11 +4,12 @@ import (
 	"strings"
 )
 
-// addons are the databases and caches of Heroku.
+// addons are the databases and caches of Heroku and Scalingo.
 var addons = map[string]string{
 	"heroku-postgresql": "postgres", "heroku-redis": "redis", "heroku-key-value-store": "redis", "jawsdb": "mysql",
 	"jawsdb-maria": "mariadb", "cleardb": "mysql", "rediscloud": "redis", "memcachier": "memcached",
 	"memcachedcloud": "memcached", "mongolab": "mongodb",
+	"postgresql": "postgres", "mysql": "mysql", "redis": "redis", "mongodb": "mongodb",
 }
 
 // dynos have the memory of the sizes of Heroku that have more than a service by default, in MB.
@@ -37,8 +38,8 @@ func heroku(e *elsewhere, s *setting) {
 	}
 	for _, f := range s.all("formation") {
 		service := e.service(f.key)
-		service.Count = find(`^(\d+)$`, f.text("quantity"))
-		if size := strings.ToLower(f.peek("size")); matches(`^(?:free|eco|hobby|basic|standard-1x)$`, size) ||
+		service.Count = find(`^(\d+)$`, f.text("quantity")+f.text("amount"))
+		if size := strings.ToLower(f.peek("size")); matches(`^(?:free|eco|hobby|basic|standard-1x|s|m)$`, size) ||
 			dynos[size] > 0 {
 			service.Memory = dynos[strings.ToLower(f.text("size"))]
 		}
@@ -53,7 +54,7 @@ func heroku(e *elsewhere, s *setting) {
 
 func herokuAddons(e *elsewhere, list []*setting) {
 	for _, a := range list {
-		name, _, _ := strings.Cut(a.text()+a.text("plan"), ":")
+		name, _, _ := strings.Cut(strings.TrimPrefix(a.text()+a.text("plan"), "scalingo-"), ":")
 		if addons[name] == "" {
 			a.take()
 			e.rest = append(e.rest, "the add-on "+name)

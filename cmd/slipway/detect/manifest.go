@@ -77,10 +77,10 @@ func (p *Proposal) Manifest() string {
 		b.put("    login", r.Login)
 		if r.Script != "" {
 			b.put("    configMounts", "[{id: schema, dir: /docker-entrypoint-initdb.d, filename: schema.sql}]")
-			script = r.Script
+			script = cmp.Or(when(r.SQL != "", "value: "+strconv.Quote(literal(r.SQL))), "file: "+strconv.Quote(r.Script))
 		}
 	}
-	b.put("configs", when(script != "", "[{id: schema, file: "+strconv.Quote(script)+"}]"))
+	b.put("configs", when(script != "", "[{id: schema, "+script+"}]"))
 	b.section("volumes", len(p.Shared))
 	for _, name := range p.Shared {
 		b.put("  "+name, "{}")

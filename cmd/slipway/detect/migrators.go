@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"cmp"
 	"path"
 	"strings"
 )
@@ -31,7 +32,8 @@ var migrators = []migrator{
 // migrateWithTool runs the migrations of a compiled program that does not do it itself. It returns the step that builds
 // the tool, and the one that copies the files. list is the file with the program's packages.
 func (l *detector) migrateWithTool(list string) (build, files string) {
-	if l.database() == nil || l.migrates() || l.makesTables() {
+	file := when(l.sqliteKept && list != "go.mod", l.env["DATABASE_URL"].value) // of SQLite
+	if l.database() == nil && file == "" || l.migrates() || l.makesTables() {
 		return "", ""
 	}
 	for _, m := range migrators {
@@ -40,13 +42,13 @@ func (l *detector) migrateWithTool(list string) (build, files string) {
 				!matches(`^[\w./-]+$`, name) {
 				continue
 			}
-			dir, url := path.Dir(strings.TrimSuffix(name, "/up.sql")), "${DATABASE_URL}"
+			dir, url := path.Dir(strings.TrimSuffix(name, "/up.sql")), cmp.Or(file, "${DATABASE_URL}")
 			if l.databaseIs("mysql") && list == "go.mod" {
 				url = when(m.text == "", "mysql://") + goMySQL + "&multiStatements=true"
 			} else if l.databaseIs("postgres") {
 				url = databaseURL("postgres") + "?sslmode=disable"
 			}
-			fill := strings.NewReplacer("KIND", family(l.database().Type), "DIR", dir)
+			fill := strings.NewReplacer("KIND", family(cmp.Or(l.database(), &Resource{Type: "sqlite"}).Type), "DIR", dir)
 			l.set("MIGRATE_URL", url, dir)
 			l.migrate(fill.Replace(m.command), dir)
 			return "RUN mkdir -p /out && " + fill.Replace(m.install) + "\n", "COPY " + dir + " " + dir + "\n"

@@ -67,7 +67,7 @@ func (n *node) refuse() error {
 		return n.notKnown("%s", n.framework.refusal)
 	case n.framework == nil && n.app.uses("wrangler") && !matches(`^(?:node|bun|tsx)`, start):
 		return n.notKnown("this app is written for Cloudflare Workers (wrangler in package.json), not for Node")
-	case n.has("nx.json") && n.app.dir == "." && (start == "" || strings.HasPrefix(start, "nx ")):
+	case n.has("nx.json") && n.app.dir == "." && n.nxServer() == "" && (start == "" || strings.HasPrefix(start, "nx ")):
 		return n.notKnown("slipway init does not know what Nx builds (nx.json)")
 	case n.app.dir == "." && matches(`turbo|lerna|concurrently|npm-run-all|run-p|--prefix|--filter|workspace|^cd `,
 		start) &&
@@ -81,6 +81,10 @@ func (n *node) refuse() error {
 func (n *node) findServer() error {
 	if f := n.framework; f != nil && f.server != "" {
 		n.server, n.from = f.server, f.name+" in package.json"
+		return nil
+	}
+	if file := n.nxServer(); file != "" {
+		n.server, n.from, n.compile = "node "+commandLine([]string{file}), "project.json", "nx build"
 		return nil
 	}
 	for _, name := range []string{"start:prod", "start:production", "start", "serve", "server"} {
@@ -97,7 +101,7 @@ func (n *node) findServer() error {
 		return nil
 	}
 	for _, name := range []string{n.app.peek("main"), n.app.peek("module"), "server.js", "index.js", "app.js", "index.ts",
-		"src/index.ts"} {
+		"src/index.ts", "src/index.js", "src/server.js", "src/app.js", "server.mjs", "index.mjs"} {
 		if name != "" && matches(`listen\(|Bun\.serve|export default app`, n.read(n.app.in(name))) {
 			n.server, n.from = cmp.Or(when(n.installer.name == "bun", "bun "), "node ")+commandLine([]string{path.Clean(name)}),
 				name
@@ -108,6 +112,12 @@ func (n *node) findServer() error {
 		return n.notKnown(`package.json has no script "start", and no framework that slipway init knows`)
 	}
 	return n.notKnown(`package.json does not say how to start the server: add a script "start"`)
+}
+
+// nxServer returns the program that Nx builds, if the root is its only project and is one for Node; otherwise "".
+func (n *node) nxServer() string {
+	o := n.loosely("project.json").at("targets", "build", "options")
+	return when(o.peek("platform")+o.peek("target") == "node", path.Join(o.peek("outputPath"), "main.js"))
 }
 
 // resolve returns what a script runs, if it only calls another.

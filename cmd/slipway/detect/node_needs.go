@@ -163,15 +163,28 @@ func (n *node) migration(p packageJSON) (command, from string) {
 			"@adonisjs/lucid in package.json"
 	}
 	for _, s := range p.all("scripts") {
-		if matches(`^(?:(?:db|typeorm|knex):)?(?:migrate(?::(?:up|latest|deploy|run))?|migrations?:(?:run|up))$`, s.key) {
+		const name = `^(?:(?:db|typeorm|knex)[:-])?(?:migrate(?:[:-](?:up|latest|deploy|run|prod|db))?|` +
+			`migrations?[:-](?:run|up)|run[:-]migrations?)$`
+		if (matches(name, s.key) || n.onlyAddsTables(p, s.scalar)) && s.scalar != "node-pg-migrate" {
 			return n.installer.run(s.key), "scripts." + s.key + " in package.json"
 		}
 	}
 	switch {
 	case p.uses("sequelize-cli") && has("migrations", "*/migrations", "*/*/migrations"):
 		return "sequelize db:migrate", "sequelize-cli in package.json"
-	case p.uses("knex") && has("knexfile.js"):
-		return "knex migrate:latest", "knexfile.js"
+	case p.uses("knex") && has("knexfile.*js", "knexfile.ts"):
+		return "knex migrate:latest", "the knexfile"
+	case p.uses("node-pg-migrate") && has("migrations"):
+		return "node-pg-migrate up", "node-pg-migrate in package.json"
+	case p.uses("payload") && has("src/migrations"):
+		return "payload migrate", "payload in package.json"
 	}
 	return "", ""
+}
+
+// onlyAddsTables reports whether a command runs a script that adds the missing tables, and changes no rows.
+func (n *node) onlyAddsTables(p packageJSON, command string) bool {
+	file := p.in(find(`^(?:node|tsx|bun|ts-node) (\S+)$`, command))
+	return matches(`(?i)create table if not`, n.code(file)) && n.standsAlone(file) &&
+		!matches(`(?i)drop |insert |delete from|truncate|create database|unlink`, n.code(file))
 }

@@ -23,13 +23,18 @@ func (l *detector) unfit() string {
 	if why := l.outgrown(); why != "" {
 		return why
 	}
-	if base := aptFails(l.code(d.file)); base != "" && l.isPlain() {
+	if name := find(`(?mi)^FROM (?:docker\.io/)?((?:openjdk|java):(?:\d|1\d|2[0-4])\b\S*)`, l.code(d.file)); name != "" &&
+		l.isPlain() {
+		return "begins with " + name + ", which its makers have given up"
+	}
+	if base := aptFails(l.code(d.file)); base != "" && l.installsUsual() {
 		return "installs packages on " + base + ", whose Debian has ended"
 	}
 	if slices.ContainsFunc(l.platforms, func(e *elsewhere) bool { return e.docker && e.command("web") != "" }) {
 		return ""
 	}
 	start := cmp.Or(d.start, when(!l.compose.mounts, l.compose.command))
+	start = when(!matches(`^\S*(?:dumb-init|tini)(?: -\S+)*$`, start), start) // these only run another program
 	source := slices.ContainsFunc(d.copies, func(name string) bool {
 		return !matches(`package|lock|requirements|Gemfile|Pipfile|pyproject|composer|go\.(?:mod|sum)|\.(?:sh|ini|conf)$`, name)
 	})
@@ -40,6 +45,8 @@ func (l *detector) unfit() string {
 		return "has no CMD"
 	case matches(`php\S*fpm`, d.base) && !matches(`nginx|caddy|supervisor|serve`, start+d.base):
 		return "runs php-fpm, which does not speak HTTP"
+	case l.has("artisan") && source && !l.has("vendor") && !matches(`composer(?:\.phar)? |vendor`, l.code(d.file)+start):
+		return "does not install the packages of Composer"
 	case strings.Contains(start, "litefs"):
 		return "runs LiteFS, which needs Fly.io"
 	case matches(forDevelopment, start) && !matches(`gunicorn|uwsgi|daphne|prod`, start):
@@ -53,6 +60,9 @@ func (l *detector) unfit() string {
 func (l *detector) outgrown() string {
 	for _, c := range []struct{ language, image, files, needs string }{
 		{"Go", `golang:(\d+\.\d+)`, "go.mod", `(?m)^go (1\.(?:2[1-9]|[3-9]\d))`},
+		{"Python", `python:(\d)`, "runtime.txt .python-version", `(3)\.\d`},
+		{"Ruby", `ruby:(\d\.\d)`, "Gemfile", `(?m)^ruby ["'](\d\.\d)`},
+		{"PHP", `php:(\d\.\d)`, "composer.json", `"php": *"[>=^~ ]*(\d\.\d)`},
 		{".NET", `dotnet/(?:core/)?sdk:(\d+)`, "*.csproj */*.csproj src/*/*.csproj", `<TargetFramework>net(\d+)\.`},
 		{"Java", `(?:jdk[:-]?|temurin[:-]|corretto[:-]|\bjava:)(\d+)`, "pom.xml build.gradle*",
 			`(?:<java\.version>|<maven\.compiler\.\w+>|JavaLanguageVersion\.of\(|jvmToolchain\(|VERSION_)(\d\d)`},
@@ -71,14 +81,20 @@ func (l *detector) outgrown() string {
 // isPlain reports whether the app's own Dockerfile does nothing that ours would not: it has no script of its own, and
 // installs only compilers and drivers.
 func (l *detector) isPlain() bool {
+	return l.installsUsual() && !matches(`\.sh\b|entrypoint|supervisor`, l.own.start)
+}
+
+// installsUsual reports whether it has no volume, and no package of the system that ours would lack.
+func (l *detector) installsUsual() bool {
 	const usual = `^(?:-.*|build-(?:essential|base)|g?cc|g\+\+|make|git|curl|bash|tzdata|ca-certificates|openssl|libssl.*|` +
 		`pkg-?config|musl-dev|libc6?-.*|libffi-dev|python.*|node-gyp|libpq.*|postgresql.*|.*mysql.*|.*mariadb.*|netcat.*|` +
-		`libstdc.*|libncurses.*|(?:lib)?sqlite.*|locales|nodejs|npm)$`
+		`libstdc.*|libncurses.*|(?:lib)?sqlite.*|locales|nodejs|npm|dumb-init|tini|wget|(?:un)?zip|gnupg|` +
+		`lib(?:zip|png|onig|xml2|icu|yaml)-dev)$`
 	text := strings.ReplaceAll(l.code(l.own.file), "\\\n", " ")
 	for _, names := range findAll(`(?:apt(?:-get)?|apk)(?: -\S+)* (?:install|add) ([^&;\n]*)`, text) {
 		if slices.ContainsFunc(strings.Fields(names), func(name string) bool { return !matches(usual, name) }) {
 			return false
 		}
 	}
-	return len(l.own.volumes) == 0 && !matches(`\.sh\b|entrypoint|supervisor`, l.own.start)
+	return len(l.own.volumes) == 0
 }

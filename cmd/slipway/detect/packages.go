@@ -26,6 +26,19 @@ func (p packageJSON) uses(names ...string) bool {
 
 func (p packageJSON) script(name string) string { return strings.TrimSpace(p.peek("scripts", name)) }
 
+// expanded returns a script with those that it names.
+func (p packageJSON) expanded(name string) string {
+	text := p.script(name)
+	for word := range strings.FieldsSeq(text) {
+		for _, s := range p.all("scripts") {
+			if named, _ := path.Match(strings.Trim(word, `"'`), s.key); named && s.key != name {
+				text += "\n" + s.scalar
+			}
+		}
+	}
+	return text
+}
+
 // in returns the path of a file of the package.
 func (p packageJSON) in(name string) string { return path.Join(p.dir, name) }
 

@@ -50,9 +50,12 @@ func (s site) image() error {
 	return nil
 }
 
+// startPages are the places of the first page of a site.
+const startPages = "index.html public/index.html site/index.html www/index.html html/index.html"
+
 func openPages(l *detector) (stack, error) {
 	return site{l, func() string {
-		from := l.which("index.html", "public/index.html")
+		from := l.which(strings.Fields(startPages)...)
 		if from == "index.html" {
 			l.ignore, l.dotenv = append(append(l.ignore, private...), "node_modules"), nil
 		}

@@ -71,7 +71,10 @@ func (p *php) needs() {
 		p.databases(append(found, p.connects()...))
 		p.web.Listens = p.composer != nil
 		if p.has("spark") {
-			p.set("app_baseURL", ownURL+"/", "CodeIgniter")
+			p.codeIgniter()
+		}
+		if p.has("yii") && p.which("migrations/m*.php") != "" {
+			p.migrate("php yii migrate --interactive=0", "migrations")
 		}
 	}
 }
@@ -105,51 +108,6 @@ func (p *php) connects() []driver {
 		}
 	}
 	return nil
-}
-
-// cake decides what an app with CakePHP needs. Its installer makes the local settings, which read variables.
-func (p *php) cake() {
-	const from = "CakePHP"
-	p.decide(from, "composer.json")
-	clear(p.uses) // the examples of every new app
-	kind := strings.ToLower(find(`'driver' => \W*(?:[\w\\]+\\)?(Postgres|Mysql)`, p.code("config/app.php")))
-	p.databases([]driver{{cmp.Or(kind, "mysql"), "config/app.php"}})
-	p.wired = matches(`env\('DATABASE_URL'`, p.code(p.glob("config/app*.php")...))
-	p.set("DEBUG", "false", from)
-	p.set("APP_FULL_BASE_URL", ownURL, from)
-	p.generate("SECURITY_SALT", 64, from)
-	p.web.Listens, p.ownTables = true, p.which("src/Model/Table/*.php") == "" // then it needs none
-	if p.which("config/Migrations/*.php") != "" {
-		p.migrate("php bin/cake.php migrations migrate --no-lock", "config/Migrations")
-	}
-	if strings.Contains(p.code("templates/Pages/home.php"), "NotFoundException") {
-		p.check("CakePHP shows templates/Pages/home.php only to developers: write a start page, or set DEBUG to true")
-	}
-}
-
-func (p *php) symfony(found []driver) {
-	p.decide("Symfony", "composer.json")
-	p.databases(found)
-	p.web.Listens = true
-	p.generate("APP_SECRET", 0, "Symfony")
-	if p.database() == nil && p.symfonySQLite() != "" && p.keepSQLite("DATABASE_URL in .env") {
-		p.sqliteKept = true
-		p.set("DATABASE_URL", "sqlite:///"+dataDir+"/app.db", ".env")
-	}
-	if p.requires("doctrine/doctrine-migrations-bundle") && (p.database() != nil || p.sqliteKept) &&
-		p.which("migrations/*.php") != "" {
-		p.migrate("php bin/console doctrine:migrations:migrate --no-interaction", "migrations")
-	} else if p.which("src/Entity/*.php") != "" && !p.migrates() && !p.has(p.symfonySQLite()) {
-		p.check("the database starts empty, as there are no migrations: run php bin/console make:migration")
-	}
-	if p.mentions(`(?m)^\s+[\w\\]+: async`, ".yaml") {
-		p.work("worker", "php bin/console messenger:consume async", "config/packages/messenger.yaml")
-	}
-}
-
-// symfonySQLite returns the file of the database that .env names, or "".
-func (p *php) symfonySQLite() string {
-	return find(`^sqlite:///%kernel\.project_dir%/([\w./%-]+)$`, assignments(p.read(".env"))["DATABASE_URL"])
 }
 
 // phpExtensions are those that the image lacks, with the packages of Debian that they need.
@@ -233,6 +191,9 @@ func (p *php) image() error {
 %sCOPY <<"EOF" /etc/apache2/sites-available/000-default.conf
 DocumentRoot %s
 %sSetEnvIf X-Forwarded-Proto https HTTPS=on
+php_flag display_errors off
+php_flag log_errors on
+php_value output_buffering 4096
 <FilesMatch "^\.env">
   Require all denied
 </FilesMatch>

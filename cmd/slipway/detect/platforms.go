@@ -69,7 +69,7 @@ func (l *detector) readPlatforms() {
 		read func(*elsewhere, *setting)
 	}{
 		{"app.json", heroku}, {"heroku.yml", herokuDocker}, {"fly.toml", fly}, {"render.yaml", render},
-		{"railway.json", railway}, {"railway.toml", railway},
+		{"scalingo.json", heroku}, {"railway.json", railway}, {"railway.toml", railway},
 	} {
 		s, err := l.parse(p.file)
 		if err != nil {
@@ -122,7 +122,7 @@ func (l *detector) procfile() {
 		case name == "":
 		case !matches(`^[\w-]+$`, name) || command == "":
 			l.check("this line of Procfile is not NAME: COMMAND, and is left out: %s", strings.TrimSpace(line))
-		case name == "release":
+		case name == "release", name == "postdeploy" && e.release == "" && matches(migrations, command):
 			e.release = command
 		case name == "console" || name == "rake" || name == "postdeploy":
 			l.check("%s of Procfile is no service; to run it, type: slipway run web %s", name, command)

@@ -69,8 +69,8 @@ type Timer struct{ Name, Schedule, Command string }
 // Resource is a database or cache.
 type Resource struct {
 	Name, Type, Version, Image string
-	// Script is a file of the source that the database runs at its first start.
-	Script string
+	// Script is a file of the source that the database runs at its first start. With SQL, it runs that text instead.
+	Script, SQL string
 	// Login is what the app cannot be told, as a map in YAML.
 	Login string
 }
@@ -309,7 +309,7 @@ func kinds() []kind {
 		{"package.json", openNode},
 		{"index.php public/index.php", openPHP},
 		{"app.py main.py server.py run.py", openPython},
-		{"index.html public/index.html", openPages},
+		{startPages, openPages},
 	}
 }
 

@@ -48,6 +48,7 @@ func (p *python) alchemy() {
 		p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), from)
 		p.migrate("flask db upgrade", "migrations")
 	case p.list.has("alembic") && p.has("alembic.ini"):
+		p.pointAlembic()
 		p.migrate("alembic upgrade head", "alembic.ini")
 	case p.list.has("flask-sqlalchemy") && p.object != "" && p.own == nil && (p.database() != nil || p.sqlite):
 		module, app, _ := strings.Cut(p.object, ":")
@@ -55,6 +56,21 @@ func (p *python) alchemy() {
 			`db = a.extensions.get("sqlalchemy"); db and getattr(db, "db", db).create_all()'`, module,
 			strings.TrimSuffix(app, "()"), app),
 			"Flask-SQLAlchemy without migrations") // it only adds tables that are missing
+	}
+}
+
+// pointAlembic gives Alembic the address of the database, if it takes only the one in alembic.ini.
+func (p *python) pointAlembic() {
+	const line = "config = context.config"
+	name, _ := p.search(line, ".py")
+	if name == "" || p.own != nil || p.database() == nil ||
+		matches(`set_\w+_option|create_\w*engine\(|"sqlalchemy\.url"\] *=`, p.code(name)) {
+		return
+	}
+	if scheme := find(`(?m)^sqlalchemy\.url *= *([\w+]+):`, p.read("alembic.ini")); p.databaseIs(family(scheme)) {
+		p.set("MIGRATE_URL", databaseURL(scheme), "alembic.ini has the address of a developer")
+		p.patch += p.replaceStep(name, line,
+			line+`; config.set_main_option("sqlalchemy.url", `+getenv(name, "MIGRATE_URL")+")")
 	}
 }
 

@@ -86,8 +86,23 @@ func (l *detector) checkSetup() {
 	if seeder := l.which("database/seed*/*Role*.php", "database/seed*/*Setting*.php"); len(commands) == 0 && seeder != "" {
 		from, commands = seeder, []string{"slipway run web php artisan db:seed --force"}
 	}
+	if table := find(`(?m)^\s*INSERT INTO \W?(\w+)`, text); table != "" && l.database() != nil {
+		commands = append(commands, "its INSERT INTO "+table+", in slipway resources console")
+	}
 	if len(commands) > 0 {
 		l.doubt("%s fills the database, and a deployment does not; if the app needs those rows, run once after the "+
 			"first one: %s", from, strings.Join(commands[:min(len(commands), 4)], "; "))
 	}
+}
+
+// readmeTables returns the README and the statements with which it makes tables, if the app has no migrations.
+func (l *detector) readmeTables() (from, sql string) {
+	from, text := l.readme()
+	sql = strings.Join(findAll(`(?mi)^ *(create table [^;(\n]*\s*\([^;]*\)[\w =]*;)`, text), "\n")
+	tables := slices.Sorted(slices.Values(findAll(`(?i)create table (?:if not exists )?\W*([\w.]+)`, sql)))
+	if len(sql) > sqlMax || matches("```|\\.\\.\\.", sql) || len(tables) != len(slices.Compact(tables)) ||
+		slices.ContainsFunc(l.names, func(name string) bool { return matches(`(?i)migrat`, name) }) {
+		return "", ""
+	}
+	return from, sql
 }

@@ -13,6 +13,14 @@ const renderPort = 10000
 // render reads a render.yaml.
 func render(e *elsewhere, s *setting) {
 	s.skip("version", "previews", "previewsEnabled")
+	if projects := s.all("projects"); len(projects) > 0 && s.at("services") == nil {
+		if stages := projects[0].all("environments"); len(stages) > 0 {
+			at := slices.IndexFunc(stages, func(s *setting) bool { return matches(`(?i)^prod`, s.peek("name")) })
+			projects[0].skip("name")
+			stages[max(at, 0)].skip("name")
+			render(e, stages[max(at, 0)])
+		}
+	}
 	for _, d := range s.all("databases")[:min(1, len(s.all("databases")))] {
 		d.skip("name", "databaseName", "user", "plan", "region", "ipAllowList")
 		e.needs = append(e.needs, Resource{Type: "postgres", Version: d.text("postgresMajorVersion")})

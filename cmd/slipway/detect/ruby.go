@@ -3,6 +3,7 @@ package detect
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 )
@@ -49,7 +50,7 @@ func (l *detector) locked(gem string) string {
 	return find(`(?m)^    `+gem+` \(([\d.]+)`, l.read("Gemfile.lock"))
 }
 
-const rubyDrivers = "postgres pg\nmysql mysql2 trilogy\nsqlite sqlite3\nmongodb mongoid mongo\nredis redis sidekiq resque"
+const rubyDrivers = "postgres pg sequel_pg\nmysql mysql2 trilogy\nsqlite sqlite3\nmongodb mongoid mongo\nredis redis sidekiq resque"
 
 func (r *ruby) needs() {
 	r.readUses(".rb", ".ru", ".yml")
@@ -60,10 +61,31 @@ func (r *ruby) needs() {
 		return
 	}
 	r.answers(".rb", ".ru")
-	if r.uses("sinatra-activerecord") && r.has("db/migrate") && r.database() != nil {
-		r.wired = true
-		r.migrate("bundle exec rake db:migrate", "db/migrate")
+	r.migrations()
+}
+
+// migrations runs those of an app without Rails.
+func (r *ruby) migrations() {
+	sequel, _ := r.search(`Sequel\.migration`, ".rb")
+	command := ""
+	switch {
+	case r.database() == nil && !r.sqlite:
+	case r.uses("sinatra-activerecord") && r.has("db/migrate"):
+		command = "rake db:migrate"
+	case r.uses("hanami-db"):
+		command = "hanami db migrate --no-dump"
+	case sequel != "" && r.databaseIs("postgres"):
+		r.migrate("bundle exec sequel -m "+commandLine([]string{path.Dir(sequel)})+` "$DATABASE_URL"`, sequel)
 	}
+	if command == "" {
+		return
+	}
+	r.wired = true // both read DATABASE_URL
+	if r.database() == nil && r.inSource(`set :database\b|establish_connection`) == "" && r.keepSQLite("Gemfile") {
+		r.sqliteKept = true
+		r.set("DATABASE_URL", cmp.Or(when(r.uses("hanami-db"), "sqlite://"), "sqlite3:")+dataDir+"/app.db", "Gemfile")
+	}
+	r.migrate("bundle exec "+command, "Gemfile")
 }
 
 // rubyVersion returns the tag of the image. Bundler insists on the very version that a Gemfile names.
@@ -112,7 +134,7 @@ func (r *ruby) image() error {
 	version := r.rubyVersion("3.4")
 	r.ignore = append(r.ignore, "log/*", "tmp/*", "storage/*", "node_modules", "public/assets", "config/*.key",
 		"config/credentials/*.key")
-	tools := apt("build-essential git libyaml-dev pkg-config", when(r.uses("pg"), "libpq-dev"),
+	tools := apt("build-essential git libyaml-dev pkg-config", when(r.uses("pg", "sequel_pg"), "libpq-dev"),
 		when(r.uses("mysql2"), "default-libmysqlclient-dev"), when(r.uses("trilogy"), "libssl-dev"),
 		when(older(r.locked("sqlite3"), "1.5"), "libsqlite3-dev"), when(r.uses("image_processing", "ruby-vips"), "libvips"),
 		when(r.uses("mini_magick", "paperclip"), "imagemagick"))
@@ -132,14 +154,27 @@ func (r *ruby) image() error {
 			r.railsBuild()
 	} else {
 		server, r.web.Restart = r.rack(), true
+		if r.uses("hanami") {
+			build += "ENV HANAMI_ENV=production\n" +
+				when(r.uses("hanami-assets"), r.buildStep("bundle exec hanami assets compile"))
+		}
 		build += r.linkData(".rb") + writable
 	}
 	node, packages := r.nodeBeside(r.locked("execjs") != "" && r.locked("mini_racer") == "")
+	if r.lacksServer() {
+		r.decide("puma in the image", "Gemfile has no web server")
+		packages += "RUN bundle add puma" + when(!r.uses("rackup") && !older(r.locked("rack"), "3"), " rackup") + "\n"
+	}
 	r.Dockerfile = fmt.Sprintf("FROM %s AS base\nWORKDIR /app\nENV HOME=/tmp\n%s%s%s%s%s\nFROM base AS development\nCMD %s\n\n"+
 		"FROM base\n%sUSER 1000\nCMD %[7]s\n", image, tools, node, r.bundle(), packages, r.ownVolumes("1000"), list(server),
 		build)
 	r.listen(rubyPort, "the server that the Dockerfile starts")
 	return nil
+}
+
+// lacksServer reports whether the app counts on the web server that Ruby had before version 3.
+func (r *ruby) lacksServer() bool {
+	return !r.isRails && !matches(`puma|thin|webrick|falcon|unicorn|passenger|iodine|pitchfork`, r.code("Gemfile"))
 }
 
 // rack returns the command that serves an app without Rails.
@@ -149,14 +184,11 @@ func (r *ruby) rack() []string {
 	case !r.has("config.ru") && r.classic() != "":
 		r.decide("ruby "+r.classic(), "sinatra in it")
 		return []string{"bundle", "exec", "ruby", r.classic(), "-o", "0.0.0.0", "-p", port}
-	case r.uses("puma"):
-		r.decide("puma", "puma in Gemfile")
+	case r.uses("puma") || r.lacksServer():
+		r.decide("puma", "Gemfile")
 		return []string{"bundle", "exec", "puma", "--bind", "tcp://0.0.0.0:" + port}
 	}
 	r.decide("rackup", "config.ru")
-	if command, _ := r.webCommand(); command == "" && !r.uses("thin", "webrick", "falcon", "unicorn") {
-		r.check("Gemfile has no web server: run bundle add puma rackup")
-	}
 	return []string{"bundle", "exec", "rackup", "--host", "0.0.0.0", "--port", port}
 }
 

@@ -125,9 +125,9 @@ CMD ["%[4]s"]
 `, cmp.Or(when(tool != "", "1"), version), r.updateTime(version)+checks, when(r.dir != ".", "--package "+r.crate.peek("package", "name")+" "), name,
 		apt("ca-certificates libssl3", when(diesel && r.databaseIs("postgres"), "libpq5"),
 			when(diesel && r.databaseIs("mysql"), "libmariadb3"), when(r.sqlite, "libsqlite3-0")),
-		r.filesToRead(".rs")+migrations+when(r.uses("rocket") && r.has("templates"), "COPY templates templates\n")+
+		r.filesToRead(".rs")+migrations+
 			when((r.uses("dotenv") || r.uses("dotenvy")) && len(r.dotenv) == 0, "RUN touch .env\n")+
-			r.linkData(".rs")+writable,
+			r.linkData(".rs")+r.emptySQLite()+writable,
 		r.ownVolumes("1000"), when(r.uses("rocket"), fmt.Sprint(" ROCKET_ADDRESS=0.0.0.0 ROCKET_PORT=", rustPort)),
 		packages+tool, r.patch)
 	if !slices.ContainsFunc(rustServers, r.uses) && !r.mentions(`TcpListener|HttpServer|::serve\(`, ".rs") {
@@ -136,6 +136,12 @@ CMD ["%[4]s"]
 	}
 	r.serve(r, rustPort)
 	return nil
+}
+
+// emptySQLite returns the step that makes the file of the database, which sqlx does not do unasked.
+func (r *rust) emptySQLite() string {
+	const file = dataDir + "/app.db"
+	return when(strings.Contains(r.env["DATABASE_URL"].value, file), "RUN mkdir -p "+dataDir+" && touch "+file+"\n")
 }
 
 // updateTime returns the start of the command that builds, for a lock file from before Rust 1.80. Nearly all servers
@@ -163,6 +169,10 @@ func (r *rust) checkQueries() (step, start string) {
 		return apt("postgresql"), "service postgresql start && su postgres -c 'createuser -s root' && createdb app && \\\n" +
 			"    for f in $(ls " + dir + "/*.sql | grep -v down.sql); do psql -q app -f $f; done && \\\n" +
 			"    DATABASE_URL='postgres://root@localhost/app?host=/var/run/postgresql' "
+	case r.sqlite && r.database() == nil && dir != "":
+		r.decide("an empty SQLite in the build", file+" checks its queries")
+		return apt("sqlite3"), "for f in $(ls " + dir + "/*.sql | grep -v down.sql); do sqlite3 /tmp/app.db < $f; done && " +
+			"\\\n    DATABASE_URL=sqlite:/tmp/app.db "
 	default:
 		r.check("%s checks its queries against a database, and the build has none: run cargo sqlx prepare before you deploy",
 			file)

@@ -12,7 +12,7 @@ import (
 const usesTables = `(?i:\b(?:select [\w*, .]+ from|insert into|delete from) ["\w])|\(db\.Model\)|__tablename__|table=True|` +
 	`@Entity\b|\b(?:pg|mysql|sqlite)Table\(|\bDbSet<|\bgorm\.Model\b|sequelize\.define\(|\bDataTypes\.|\btable! *\{|` +
 	`\.(?:selectFrom|insertInto)\(|\bknex\(["']|(?m:^\s*schema "\w+" do)|< (?:ActiveRecord::Base|Sequel::Model)|` +
-	`(?m:^model \w+ \{)|supabase\s*\.from\(`
+	`(?m:^model \w+ \{)|supabase\s*\.from\(|\b(?:postgres|sqlite)Adapter\(`
 
 // seesToTables reports whether something makes the tables, or a check already says that nothing does.
 func (l *detector) seesToTables() bool {
@@ -32,6 +32,7 @@ func (l *detector) checkOtherTables() {
 	}
 	name, _ := l.search(`(?i)create table`, ".sql")
 	if name = cmp.Or(name, l.inSource(usesTables)); name != "" {
+		l.lacks = cmp.Or(l.lacks, when(!l.outside, "the tools for the migrations"))
 		l.check("a new database starts empty, and nothing makes the tables of %s: add the command that does to web in "+
 			"slipway.yml, as hooks: {before-promote: COMMAND}%s", name, when(l.outside, ", or make them before you deploy"))
 	}
@@ -59,10 +60,14 @@ func (l *detector) checkTables() {
 		}
 	}
 	if name := l.inSource(usesTables); name != "" && !matches(`(?i)create table`, l.code(name)) {
+		l.lacks = "the tools for the migrations"
 		l.check("the database starts empty, and no file makes the tables that %s uses: make them after the first "+
 			"deployment, with slipway resources import or a command of the app", name)
 	}
 }
+
+// sqlMax is the size of the largest script that the manifest gets a copy of, without its lines about the database.
+const sqlMax = 4 << 10
 
 // firstScript lets a new database run the file with the app's tables, if there is one such, and it is no migration.
 func (l *detector) firstScript() bool {
@@ -77,11 +82,18 @@ func (l *detector) firstScript() bool {
 	}
 	foreign := `(?i)autoincrement|owner to|\bgrant |create (?:user|role)|\\c(?:onnect)? |create database (?:[^i]|i[^f])|` +
 		`drop database|` + cmp.Or(when(l.databaseIs("postgres"), "auto_increment|`"), `\bserial\b`)
-	if name == "" || matches(foreign, text) {
+	sql := ""
+	if name == "" {
+		name, sql = l.readmeTables()
+	} else if matches(foreign, text) && len(text) < sqlMax &&
+		!matches(`(?is)(?:pass|token|secret|_key).*insert into|insert into.*(?:pass|token|secret|key)|identified`, text) {
+		sql = compiled(`(?mi)^\s*(?:(?:(?:create|drop) database|use) [^;]*;|\\c.*|--.*)\n*`).ReplaceAllString(text, "")
+	}
+	if text = cmp.Or(sql, text); text == "" || matches(foreign, text) {
 		return false
 	}
 	r := l.database()
-	r.Script, r.Login = name, inline("database", find("(?mi)^use `?(\\w+)", text))
+	r.Script, r.SQL, r.Login = name, sql, inline("database", find("(?mi)^use `?(\\w+)", text))
 	l.decide("the database runs "+name+" at its first start", "nothing else makes its tables")
 	return true
 }
@@ -107,7 +119,8 @@ func (l *detector) makesTables() bool {
 // standsAlone reports whether a file is a script for the database that no other source loads.
 func (l *detector) standsAlone(name string) bool {
 	stem := strings.TrimSuffix(path.Base(name), path.Ext(name))
-	if !matches(`(?i)migrat|seed|setup|init_?db|create_?(?:db|tables)`, stem) || !matches(`\.(?:py|[cm]?[jt]s)$`, name) {
+	if !matches(`(?i)migrat|seed|setup|init[_-]?(?:db|database)|db[_-]?init|create[_-]?(?:db|tables)`, stem) ||
+		!matches(`\.(?:py|[cm]?[jt]s)$`, name) {
 		return false
 	}
 	quoted := regexp.QuoteMeta(stem)

@@ -1,0 +1,69 @@
+package detect
+
+import (
+	"cmp"
+	"strings"
+)
+
+// cake decides what an app with CakePHP needs. Its installer makes the local settings, which read variables.
+func (p *php) cake() {
+	const from = "CakePHP"
+	p.decide(from, "composer.json")
+	clear(p.uses) // the examples of every new app
+	kind := strings.ToLower(find(`'driver' => \W*(?:[\w\\]+\\)?(Postgres|Mysql)`, p.code("config/app.php")))
+	p.databases([]driver{{cmp.Or(kind, "mysql"), "config/app.php"}})
+	p.wired = matches(`env\('DATABASE_URL'`, p.code(p.glob("config/app*.php")...))
+	p.set("DEBUG", "false", from)
+	p.set("APP_FULL_BASE_URL", ownURL, from)
+	p.generate("SECURITY_SALT", 64, from)
+	p.web.Listens, p.ownTables = true, p.which("src/Model/Table/*.php") == "" // then it needs none
+	if p.which("config/Migrations/*.php") != "" {
+		p.migrate("php bin/cake.php migrations migrate --no-lock", "config/Migrations")
+	}
+	if strings.Contains(p.code("templates/Pages/home.php"), "NotFoundException") {
+		p.check("CakePHP shows templates/Pages/home.php only to developers: write a start page, or set DEBUG to true")
+	}
+}
+
+func (p *php) symfony(found []driver) {
+	p.decide("Symfony", "composer.json")
+	p.databases(found)
+	p.web.Listens = true
+	p.generate("APP_SECRET", 0, "Symfony")
+	if p.database() == nil && p.symfonySQLite() != "" && p.keepSQLite("DATABASE_URL in .env") {
+		p.sqliteKept = true
+		p.set("DATABASE_URL", "sqlite:///"+dataDir+"/app.db", ".env")
+	}
+	if p.requires("doctrine/doctrine-migrations-bundle") && (p.database() != nil || p.sqliteKept) &&
+		p.which("migrations/*.php") != "" {
+		p.migrate("php bin/console doctrine:migrations:migrate --no-interaction", "migrations")
+	} else if p.which("src/Entity/*.php") != "" && !p.migrates() && !p.has(p.symfonySQLite()) {
+		p.check("the database starts empty, as there are no migrations: run php bin/console make:migration")
+	}
+	if p.mentions(`(?m)^\s+[\w\\]+: async`, ".yaml") {
+		if strings.Contains(p.code(".env"), "doctrine://default?auto_setup=0") && !p.mentions(`messenger_messages`, ".php") {
+			p.set("MESSENGER_TRANSPORT_DSN", "doctrine://default", "no migration makes the table of the queue")
+		}
+		p.work("worker", "php bin/console messenger:consume async", "config/packages/messenger.yaml")
+	}
+}
+
+// symfonySQLite returns the file of the database that .env names, or "".
+func (p *php) symfonySQLite() string {
+	return find(`^sqlite:///%kernel\.project_dir%/([\w./%-]+)$`, assignments(p.read(".env"))["DATABASE_URL"])
+}
+
+// codeIgniter sets the variables that win over its settings.
+func (p *php) codeIgniter() {
+	const from = "CodeIgniter"
+	p.set("app_baseURL", ownURL+"/", from)
+	if p.wired = p.databaseIs("mysql"); !p.wired {
+		return
+	}
+	for _, part := range strings.Fields("hostname username password database") {
+		p.set("database_default_"+part, resourcePart("DATABASE", strings.ToUpper(part)), from)
+	}
+	if p.which("app/Database/Migrations/*.php") != "" {
+		p.migrate("php spark migrate --all", "app/Database/Migrations")
+	}
+}
