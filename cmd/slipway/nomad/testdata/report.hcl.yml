@@ -28,4 +28,4 @@ jobs:
 configs:
   - id: report-print-sh
     value: |
-      echo "result: $1 for $2 in $FILE"
+      echo "result: $1 for $2 in $FILE"; sleep 3

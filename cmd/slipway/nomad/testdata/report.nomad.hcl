@@ -37,7 +37,7 @@ job "report" {
 
       template {
         destination = "local/print.sh"
-        data        = "echo \"result: $1 for $2 in $FILE\"\n"
+        data        = "echo \"result: $1 for $2 in $FILE\"; sleep 3\n" # Nomad can lose the output of a shorter task
       }
 
       resources {
