@@ -303,14 +303,14 @@ teams: node
 ##     imported, and must give the same results on a rack
 .PHONY: nomad
 nomad: node bin/tools/nomad
-	scripts/docker.sh bin/tools/docker
+	scripts/unpack.sh bin/tools/docker docker.io
 	$(GO) test -count=1 -timeout 30m -v -run TestSameAsOnNomad ./e2e/peers -args -tools $(CURDIR)/bin/tools
 
 ## peers: Slipway beside Swarm and Nomad, and its router beside other proxies, in one run; also written to peers.json;
 ##     with FLAGS='-containers 20 -tasks 50': at other sizes
 .PHONY: peers
 peers: node bin/tools/nomad bin/tools/crun proxies
-	scripts/docker.sh bin/tools/docker
+	scripts/unpack.sh bin/tools/docker docker.io
 	@GO="$(GO)" scripts/peers.sh $(CURDIR)/peers.json -tools $(CURDIR)/bin/tools $(FLAGS)
 
 bin/tools/crun:
@@ -377,7 +377,7 @@ arm64: node
 bench: build bin/tools/gitea/1.25.5
 	@scripts/install.sh containerd runc nft ip busybox tini-static haproxy wrk wg jq chromium rsync patroni etcd pg_ctlcluster
 	@scripts/install.sh zstd mmdebstrap
-	@scripts/docker.sh bin/tools/docker
+	@scripts/unpack.sh bin/tools/docker docker.io
 	@GO="$(GO)" scripts/bench.sh $(CURDIR)/bench.json
 
 ## generate: the wire, from the .proto files
