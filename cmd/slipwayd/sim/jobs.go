@@ -84,7 +84,8 @@ func (w *World) checkJobs(before *state.View) {
 		}
 	}
 	for _, q := range v.Queues() {
-		if q.Tasks > 0 && q.Running > q.Tasks || q.CPU > 0 && q.Used.CPU > q.CPU {
+		if q.Tasks > 0 && q.Running > q.Tasks || q.CPU > 0 && q.Used.CPU > q.CPU ||
+			q.Memory > 0 && q.Used.Memory > q.Memory {
 			w.fail("queue %s is over its limit: %+v", q.Name, q)
 		}
 		for i := 0; q.PerNode > 0 && q.Running > q.PerNode && i < len(w.nodes); i++ {
@@ -96,7 +97,11 @@ func (w *World) checkJobs(before *state.View) {
 }
 
 // limited is a queue with each kind of limit.
-var limited = api.Queue{Name: "limited", Tasks: 5, CPU: 2000, PerNode: 2}
+var limited = api.Queue{Name: "limited", Tasks: 5, CPU: 2000, Memory: 400 * api.MiB, PerNode: 2}
+
+// taskSizes first reach the queue's limit of tasks, of memory and of CPU. The last fits on no node.
+var taskSizes = []api.Amount{{CPU: 100, Memory: 64 * api.MiB}, {CPU: 500, Memory: 192 * api.MiB},
+	{CPU: 1500, Memory: 64 * api.MiB}, {CPU: 64_000, Memory: 64 * api.MiB}}
 
 // jobAction makes a user start, cancel or retry a job.
 func (r *run) jobAction() {
@@ -118,8 +123,7 @@ func (r *run) jobAction() {
 	case 1:
 		spec.MaxFailed = new(w.pick(2))
 	}
-	cpu := []api.MilliCPU{100, 500, 1500, 64_000}[w.pick(4)] // the last fits on no node
-	cmd := w.newJob(app, spec, api.Amount{CPU: cpu, Memory: 64 * api.MiB}, Tasks{
+	cmd := w.newJob(app, spec, taskSizes[w.pick(len(taskSizes))], Tasks{
 		Take: time.Duration(1+w.pick(40)) * time.Second, Fails: func(task, try int) bool { return task%5 >= try+2 }})
 	if len(last) > 0 && w.pick(5) == 0 {
 		cmd.Job.After = last[0].ID

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -150,6 +151,9 @@ func TestAtMostOnceOnARemovedNode(t *testing.T) {
 	b.Run(10 * time.Second)
 	b.drain(1, false)
 	b.nodes[0].kill()
+	if b.Apply("ann", state.RemoveNode{Node: b.nodes[0].id}).Err == nil {
+		t.Fatal("a node was removed while its task had no result")
+	}
 	j := b.ends(id, 2*time.Minute, api.JobFailed)
 	b.do(state.RemoveNode{Node: b.nodes[0].id})
 	b.Run(time.Minute)
@@ -158,10 +162,13 @@ func TestAtMostOnceOnARemovedNode(t *testing.T) {
 	}
 }
 
+// TestMaxFailedStopsEveryProcessFirst: one of 5,000 tasks fails, while others start and more are placed.
 func TestMaxFailedStopsEveryProcessFirst(t *testing.T) {
-	b := newBatch(t, 1, 2)
-	id := b.run("a", api.JobSpec{Tasks: 5000, MaxFailed: new(0)}, 100,
+	b := newBatch(t, 1, 50)
+	b.Run(5 * time.Second)
+	id := b.run("a", api.JobSpec{Tasks: 15_000, MaxFailed: new(0)}, 40,
 		Tasks{Take: time.Second, Fails: func(task, _ int) bool { return task == 100 }})
+	b.until(id, time.Minute, func(j *state.Job) bool { return j.Counts.Running == 5000 })
 	j := b.ends(id, time.Minute, api.JobFailed)
 	for _, n := range b.nodes {
 		for _, p := range n.procs {
@@ -175,16 +182,28 @@ func TestMaxFailedStopsEveryProcessFirst(t *testing.T) {
 	}
 }
 
+// TestATaskHasOneResult: its process is reported as lost and as succeeded. The first report counts.
 func TestATaskHasOneResult(t *testing.T) {
-	b := newBatch(t, 1, 2)
-	id := b.run("a", api.JobSpec{}, 100, Tasks{Take: time.Minute})
-	b.Run(10 * time.Second)
-	for p := range b.State.View().TasksOf(b.job(id)) {
-		b.do(state.SetNodeStatus{Node: p.Node, Status: api.NodeDown})
-		b.do(state.Reporting(p.Node, map[api.ProcessID]api.ProcessStatus{p.ID: {State: api.StateExited}}))
-	}
-	if j := b.ends(id, 5*time.Minute, api.JobSucceeded); j.Counts != (state.JobCounts{Succeeded: 1, Interrupted: 1}) {
-		t.Errorf("%+v", j.Counts)
+	for first, want := range map[string]state.JobCounts{"lost": {Succeeded: 1, Interrupted: 1}, "succeeded": {Succeeded: 1}} {
+		t.Run(first, func(t *testing.T) {
+			b := newBatch(t, 1, 2)
+			id := b.run("a", api.JobSpec{}, 100, Tasks{Take: time.Minute})
+			b.Run(10 * time.Second)
+			b.jobs[id].worked[0] = true
+			p := slices.Collect(b.State.View().TasksOf(b.job(id)))[0]
+			reports := []state.Command{state.SetNodeStatus{Node: p.Node, Status: api.NodeDown},
+				state.Reporting(p.Node, map[api.ProcessID]api.ProcessStatus{p.ID: {State: api.StateExited}})}
+			if first == "succeeded" {
+				slices.Reverse(reports)
+			}
+			b.do(reports[0])
+			b.do(reports[1])
+			b.Run(5 * time.Minute)
+			if j := b.job(id); j.Status != api.JobSucceeded || j.Counts != want {
+				t.Errorf("the job is %s, %+v", j.Status, j.Counts)
+			}
+			b.starts(id, 1+want.Interrupted)
+		})
 	}
 }
 
