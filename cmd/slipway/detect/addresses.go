@@ -38,6 +38,24 @@ func (l *detector) patchDatabase() {
 	}
 }
 
+// patchRedis does the same for Redis, in JavaScript and Python.
+func (l *detector) patchRedis() {
+	const address = `(["']redis://(?:` + local + `)[:\d]*(?:/\d*)?["'])[,;)\]\s]`
+	if l.own != nil || l.resource("redis") == nil || l.sourceDir() != "app" ||
+		l.which("pom.xml", "build.gradle*", "Gemfile", "mix.exs", "*.sln", "*.csproj") != "" {
+		return
+	}
+	for name, text := range l.sources(".js", ".mjs", ".ts", ".py") {
+		for line := range strings.Lines(when(inProduction(name) && strings.Contains(text, "redis://"), text)) {
+			if url := find(`[=:(] *`+address, line); url != "" && !matches(`(?i)env|default|: str`, line) {
+				l.patch += l.replaceStep(name, url, getenv(name, "REDIS_URL"))
+				l.about("REDIS_URL", name).read = true
+				l.decide("the image reads the address of Redis from a variable", name+" has one on localhost")
+			}
+		}
+	}
+}
+
 // getenv returns the expression that reads a variable in the language of a file.
 func getenv(file, variable string) string {
 	switch path.Ext(file) {

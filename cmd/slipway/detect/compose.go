@@ -76,7 +76,11 @@ func (l *detector) composeLacks(doc, app *setting) bool {
 		return false
 	}
 	web := p.Services[0]
-	return len(web.Volumes) > 0 && app.at("volumes") == nil && l.own != nil && len(l.own.volumes) == 0 ||
+	// A directory that is in the source becomes part of each release.
+	fixed := slices.ContainsFunc(app.all("volumes"), func(v *setting) bool {
+		return l.which(find(`^\./(data\w*|db|uploads)/?:`, v.peek())+"/*") != ""
+	})
+	return len(web.Volumes) > 0 && (fixed || app.at("volumes") == nil && l.own != nil && len(l.own.volumes) == 0) ||
 		web.Release != "" && !matches(migrations+`|initdb|entrypoint`, l.code(l.composeFile())+l.ownStart())
 }
 
@@ -122,7 +126,7 @@ func publishedApp(doc *setting) *setting {
 func isTool(service *setting) bool {
 	image := service.peek("image")
 	return imageResource(image).Type != "" || matches(`admin|mail|minio|express|commander|insight|rabbit|kafka|zookeeper|`+
-		`search|selenium|localstack|jaeger|prometheus|grafana|mssql|proxy|stripe|keycloak`, image)
+		`search|selenium|newman|cypress|k6|localstack|jaeger|prometheus|grafana|mssql|proxy|stripe|keycloak`, image)
 }
 
 // readUsage notes the port and the volumes of the service that runs the app.

@@ -29,6 +29,9 @@ func (l *detector) connection(name, example string) string {
 	case l.resource("mongodb") != nil && matches(`^(?:NAME|DATABASE|DB)$`, part) &&
 		(strings.HasPrefix(prefix, "MONGO") || general && l.database() == nil && !l.sqlite):
 		return "app"
+	case l.resource("mongodb") != nil && (strings.HasPrefix(prefix, "MONGO") || general && l.database() == nil) &&
+		l.joinsMongo() && mongoParts[find(`^(....)`, part)] != "":
+		return mongoParts[part[:4]]
 	case l.resource("redis") != nil && (family(scheme) == "redis" || prefix == "REDIS" && whole ||
 		example == "" && matches(`BROKER_URL$|^CELERY_RESULT_BACKEND$`, name)):
 		return "${REDIS_URL}"

@@ -197,7 +197,7 @@ func (l *detector) checkRedis() {
 	}
 	name, _ := l.search(`(?m)^\s*(?:["']\w+["']:|\w+ =)\s*["']redis://(?:localhost|127\.0\.0\.1|redis)\b`, ".py")
 	switch {
-	case name != "" && matches(`settings`, name):
+	case name != "" && matches(`settings`, name) && !strings.Contains(l.patch, "REDIS_URL"):
 		l.check("%s has the address of Redis: make it read REDIS_URL", name)
 	case gets("REDIS_URL") &&
 		!slices.ContainsFunc(sorted(l.env), func(name string) bool { return matches(redisPart, name) }):

@@ -31,13 +31,15 @@ func openElixir(l *detector) (stack, error) {
 
 func (e *elixir) uses(name string) bool { return strings.Contains(e.mix, "{:"+name+",") }
 
+const elixirDrivers = "postgres postgrex ash_postgres\nmysql myxql\nsqlite ecto_sqlite3 ash_sqlite\nredis redix"
+
 func (e *elixir) needs() {
 	e.closed = e.own == nil // a release has no mix
 	e.readUses(".exs", ".ex")
 	for _, name := range strings.Fields("ECTO_IPV6 POOL_SIZE DNS_CLUSTER_QUERY MIX_TEST_PARTITION") {
 		delete(e.detector.uses, name)
 	}
-	e.databases(drivers("postgres postgrex\nmysql myxql\nsqlite ecto_sqlite3\nredis redix", "mix.exs", e.uses))
+	e.databases(drivers(elixirDrivers, "mix.exs", e.uses))
 	e.checkIPv6()
 	e.web.Listens = !e.mentions(`(?m)^\s*scope "/",.* do\n(?:.*\n)*?\s*(?:get|live)[ (]"/",`, ".ex")
 	if e.uses("phoenix") {
@@ -124,7 +126,8 @@ COPY --from=build /out .
 %sENV PATH=/app/bin:$PATH RELEASE_TMP=/tmp
 USER 1000
 CMD ["%s", "start"]
-`, version, steps, when(strings.Contains(e.mix, `"assets.deploy"`), "mix assets.deploy && "), apt("ca-certificates"), e.ownVolumes("1000"), e.app)
+`, version, steps, when(strings.Contains(e.mix, `"assets.deploy"`), "mix assets.deploy && "), apt("ca-certificates"),
+		e.filesToRead(".ex")+e.ownVolumes("1000"), e.app)
 	e.serve(e, elixirPort)
 	return nil
 }

@@ -70,7 +70,8 @@ func (n *node) frameworkOf(p packageJSON) *framework {
 			server: when(!own, "node .output/server/index.mjs")}
 	case p.uses("@angular/core"):
 		return n.angular(p)
-	case own && (p.uses(servers...) || !p.uses("react-scripts", "@vue/cli-service")):
+	case own && (p.uses(servers...) || !p.uses("react-scripts", "@vue/cli-service", "webpack-dev-server") &&
+		!n.previews(p)):
 		return nil
 	}
 	return n.siteBuilder(p, config)
@@ -78,7 +79,7 @@ func (n *node) frameworkOf(p packageJSON) *framework {
 
 // siteBuilder returns the tool that builds the pages of a package; nil if there is none.
 func (n *node) siteBuilder(p packageJSON, config func(name string) string) *framework {
-	build := p.script("build") + p.script("docs:build")
+	build := p.script("build") + p.script("docs:build") + p.script("build:prod") + p.script("build:production")
 	switch {
 	case p.uses("@docusaurus/core"):
 		return &framework{name: "Docusaurus", pages: "build", dev: "docusaurus start --host 0.0.0.0 --port PORT"}
@@ -118,7 +119,16 @@ func (n *node) siteBuilder(p packageJSON, config func(name string) string) *fram
 	if dir, from := n.published(); dir != "" && p.dir == "." {
 		return &framework{name: "the script build", pages: dir, from: from, spa: p.uses("react", "vue", "svelte", "preact")}
 	}
+	if page := n.which(p.in("dist/index.html"), p.in("public/index.html")); page != "" && n.previews(p) {
+		return &framework{name: "the script build", pages: path.Base(path.Dir(page)), from: page, spa: true}
+	}
 	return nil
+}
+
+// previews reports whether the only server of a package is a tool that shows files to their authors.
+func (n *node) previews(p packageJSON) bool {
+	return p.uses("browser-sync", "live-server", "lite-server", "http-server", "serve", "webpack-dev-server") &&
+		n.inSource(`\.listen\(`) == ""
 }
 
 // plainBuilders are packages that put pages into a usual directory.

@@ -115,6 +115,7 @@ func (g *golang) needs() {
 		found = imported
 	}
 	g.databases(g.opened(found))
+	g.outside = g.outside || g.imports("github.com/tursodatabase/libsql-client-go")
 	if g.imports(pocketBase) {
 		g.sqlite, g.ownTables, g.sqliteKept = true, true, g.keepSQLite("PocketBase")
 	}
@@ -268,7 +269,8 @@ func (l *detector) filesToRead(ending string) (steps string) {
 	for _, e := range entries {
 		name := e.Name()
 		if !matches(`^[\w.-]+$`, name) || name[0] == '.' || path.Ext(name) == ending ||
-			matches(`^(?:go\.|Cargo\.|vendor$|node_modules$|target$|bin$|tests?$)`, name) {
+			matches(`^(?:go\.|Cargo\.|vendor$|node_modules$|target$|bin$|tests?$)`, name) ||
+			ending == ".ex" && matches(`^(?:lib|assets|config|deps|_build|rel)$`, name) {
 			continue
 		}
 		stem := when(matches(`^(?:config|app|settings|Rocket)\.(?:ya?ml|toml|json|env|ini)$|`+

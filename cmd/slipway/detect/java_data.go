@@ -48,11 +48,13 @@ func (j *java) connect() {
 func (j *java) keepEmbedded() {
 	const (
 		address = `^(?:\$\{\w+:)?(jdbc:(?:sqlite|h2:file|h2)):[~./\w-]+(;[^}]*)?\}?$`
+		once    = `(?i)insert |drop |alter |create (?:table|(?:unique )?index|sequence) (?:[^i]|i[^f])`
 		fills   = `CommandLineRunner|ApplicationRunner|@PostConstruct|Application\w+Event|ContextRefreshed|EmbeddedDatabase`
 	)
 	url := j.property("spring.datasource.url")
 	if strings.Contains(j.text, "h2database") && matches(`data-jpa|flyway|liquibase`, j.text) && j.dir == "." &&
-		j.which("src/main/resources/*.sql") == "" && j.property("spring.sql.init.schema-locations") == "" &&
+		!matches(once, j.code(j.glob("src/main/resources/*.sql")...)) &&
+		j.property("spring.sql.init.schema-locations") == "" &&
 		j.inSource(fills) == "" {
 		url = strings.Replace(cmp.Or(url, "jdbc:h2:mem:app"), "h2:mem:", "h2:file:", 1)
 	}

@@ -64,6 +64,9 @@ func (v *jvm) needs() {
 	v.decide(v.framework, v.file)
 	v.readUses(".java", ".kt", ".properties", ".yml", ".yaml", ".conf")
 	v.databases(drivers(jvmDrivers, v.file, func(name string) bool { return strings.Contains(v.text, name) }))
+	if v.framework == "Tomcat" {
+		v.workdir = "/usr/local/tomcat"
+	}
 	v.web.Memory, v.web.Listens = 1024, true
 	switch {
 	case v.framework == "Quarkus":

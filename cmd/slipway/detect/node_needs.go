@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"path"
 	"slices"
-	"strings"
 )
 
 // nodeDrivers are the packages for each kind of database. The package mysql cannot log in to MySQL 8.
@@ -113,78 +112,4 @@ func (n *node) volumes() {
 		n.lacks = "a volume for uploads"
 		n.check("uploads end with the process: add their directory under volumes in slipway.yml")
 	}
-}
-
-// migrations finds the command that makes the tables.
-func (n *node) migrations(packages []packageJSON) {
-	if n.database() == nil && !n.sqlite || !n.hasTools() || matches(`migrat|db[ :]push`, n.server) {
-		return
-	}
-	for _, p := range packages {
-		command, from := n.migration(p)
-		if command == "" {
-			continue
-		}
-		if n.own != nil && !matches(`^(?:npm|yarn|pnpm|bun|node) `, command) {
-			command = "npx " + command
-		}
-		if p.dir != n.app.dir {
-			command = "cd " + commandLine([]string{path.Join("/app", p.dir)}) + " && PATH=node_modules/.bin:$PATH " + command
-		}
-		n.migrate(command, from)
-	}
-	if _, moved := n.buildScript("build"); len(moved) > 0 && n.own == nil {
-		n.migrate(strings.Join(moved, " && "), "scripts.build in package.json")
-	}
-}
-
-func (n *node) migration(p packageJSON) (command, from string) {
-	has := func(patterns ...string) bool {
-		return slices.ContainsFunc(patterns, func(pattern string) bool { return n.which(p.in(pattern)) != "" })
-	}
-	switch {
-	case p.uses("prisma") && has("prisma/migrations", "*/prisma/migrations", "prisma/*/migrations"):
-		return "prisma migrate deploy", "the migrations of Prisma"
-	case p.uses("prisma") && n.mentions(`datasource`, ".prisma"): // it refuses a change that loses data
-		return "prisma db push" + when(older(p.version("prisma"), "7"), " --skip-generate"), "Prisma without migrations"
-	case p.uses("@prisma/client") && !p.uses("prisma") && len(n.parts) == 0 && !n.root.uses("prisma"):
-		n.check("the database starts empty, and the client of Prisma is not generated: add the package prisma, and run " +
-			"slipway init again")
-		return "", ""
-	case p.uses("drizzle-kit") && !older(p.version("drizzle-kit"), "0.21") && has("drizzle.config.*"):
-		if n.mentions(`"entries"`, ".json") {
-			return "drizzle-kit migrate", "the migrations of Drizzle"
-		}
-		return "drizzle-kit push", "Drizzle without migrations" // it does not lose data unasked
-	case p.uses("@nuxthub/core") && !older(p.version("@nuxthub/core"), "0.10") && has("server/db/migrations"):
-		return "nuxt db migrate", "@nuxthub/core in package.json"
-	case p.uses("@adonisjs/lucid"):
-		return "node build/ace" + when(!older(p.version("@adonisjs/core"), "6"), ".js") + " migration:run --force",
-			"@adonisjs/lucid in package.json"
-	}
-	for _, s := range p.all("scripts") {
-		const name = `^(?:(?:db|typeorm|knex)[:-])?(?:migrate(?:[:-](?:up|latest|deploy|run|prod|db))?|` +
-			`migrations?[:-](?:run|up)|run[:-]migrations?)$`
-		if (matches(name, s.key) || n.onlyAddsTables(p, s.scalar)) && s.scalar != "node-pg-migrate" {
-			return n.installer.run(s.key), "scripts." + s.key + " in package.json"
-		}
-	}
-	switch {
-	case p.uses("sequelize-cli") && has("migrations", "*/migrations", "*/*/migrations"):
-		return "sequelize db:migrate", "sequelize-cli in package.json"
-	case p.uses("knex") && has("knexfile.*js", "knexfile.ts"):
-		return "knex migrate:latest", "the knexfile"
-	case p.uses("node-pg-migrate") && has("migrations"):
-		return "node-pg-migrate up", "node-pg-migrate in package.json"
-	case p.uses("payload") && has("src/migrations"):
-		return "payload migrate", "payload in package.json"
-	}
-	return "", ""
-}
-
-// onlyAddsTables reports whether a command runs a script that adds the missing tables, and changes no rows.
-func (n *node) onlyAddsTables(p packageJSON, command string) bool {
-	file := p.in(find(`^(?:node|tsx|bun|ts-node) (\S+)$`, command))
-	return matches(`(?i)create table if not`, n.code(file)) && n.standsAlone(file) &&
-		!matches(`(?i)drop |insert |delete from|truncate|create database|unlink`, n.code(file))
 }

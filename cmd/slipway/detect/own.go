@@ -185,6 +185,8 @@ func (l *detector) ownPort(s stack) {
 		}
 	case portIn(`^(\d+)$`, d.env["PORT"]) != 0:
 		l.listen(number(d.env["PORT"]), "PORT in "+d.file)
+	case portIn(`^:(\d+)$`, d.env["SERVER_NAME"]) != 0:
+		l.listen(number(d.env["SERVER_NAME"]), "SERVER_NAME in "+d.file)
 	case l.run.port != 0:
 		l.listen(l.run.port, l.run.portFrom)
 	case matches(`nginx-unprivileged|serversideup|trafex|tomcat|aspnet:(?:[89]|1\d)`, d.base):

@@ -59,6 +59,11 @@ func openPages(l *detector) (stack, error) {
 		if from == "index.html" {
 			l.ignore, l.dotenv = append(append(l.ignore, private...), "node_modules"), nil
 		}
+		for _, dir := range l.appsBelow() {
+			if !matches(aside+`|^(?:assets|static|js|css|libs?|public)\b`, dir) {
+				l.check("only the pages are served: if they need the app in %s, run slipway init %[1]s", dir)
+			}
+		}
 		l.decide("pages, served by nginx", from)
 		return l.nginx(path.Dir(from), "", false)
 	}}, nil

@@ -187,7 +187,7 @@ func Look(files fs.FS, o Options) (*Proposal, error) {
 	if err == nil && l.lacks != "" && l.own != nil && l.isPlain() {
 		ours := newDetector(files, o)
 		ours.passOver = "gives an image without " + l.lacks
-		if better, err := ours.propose(); err == nil && ours.lacks == "" {
+		if better, err := ours.propose(); err == nil && (ours.lacks == "" || ours.wired && !l.wired) {
 			return better, nil
 		}
 	}
@@ -270,8 +270,10 @@ func (l *detector) propose() (*Proposal, error) {
 	l.fillVariables()
 	l.copySamples()
 	l.patchDatabase()
+	l.patchRedis()
 	l.connectByDriver()
 	l.fillSections()
+	l.writeDotenv()
 	if l.own != nil {
 		l.ownPort(s)
 	} else if err := s.image(); err != nil {

@@ -278,6 +278,7 @@ func TestComposeThatWouldLoseData(t *testing.T) {
 		compose.yaml services: `
 	for text, want := range map[string]bool{
 		`{web: {build: .}}`: true, `{web: {build: ., volumes: ["data:/data"]}}`: false,
+		`{web: {build: ., volumes: ["./data:/data"]}}` + "\ndata/shop.db": true,
 	} {
 		if got := ComposeIsForDevelopment(files(source + text)); got != want {
 			t.Errorf("%s: %v", text, got)

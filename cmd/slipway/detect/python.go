@@ -35,6 +35,10 @@ func openPython(l *detector) (stack, error) {
 		p.manage = ""
 	}
 	command, _ := l.webCommand()
+	if list.file == "" && p.manage == "" && p.main() == "" && l.own == nil &&
+		l.which("*/requirements.txt", "*/pyproject.toml") != "" {
+		return nil, l.notKnown("pyproject.toml has only the settings of tools")
+	}
 	p.completeList()
 	switch {
 	case p.manage != "" && l.own == nil && p.settingsText() == "":
@@ -78,7 +82,7 @@ func (p *python) needs() {
 	if strings.Contains(p.list.packages["celery"], "redis") {
 		found = append(found, driver{"redis", "celery[redis] in " + p.list.file})
 	}
-	if name, _ := p.search(`sqlite`, ".py"); name != "" {
+	if name, _ := p.search(`sqlite|(?:fast_app|\bdatabase)\(["'][\w./]+\.db`, ".py"); name != "" {
 		found = append(found, driver{"sqlite", name})
 	}
 	p.restartWorkers = p.own == nil
@@ -94,6 +98,7 @@ func (p *python) needs() {
 	} else {
 		p.databases(found)
 		p.alchemy()
+		p.ownTables = p.ownTables || p.list.has("python-fasthtml")
 		p.answers(".py")
 		p.checkMain()
 		p.checkCommands()
@@ -109,7 +114,14 @@ func (p *python) needs() {
 
 // main returns the file that starts an app, or "".
 func (p *python) main() string {
-	return p.which("main.py", "app.py", "server.py", "streamlit_app.py", "Home.py", "run.py", "bot.py")
+	if name := p.which("main.py", "app.py", "server.py", "streamlit_app.py", "Home.py", "run.py", "bot.py"); name != "" {
+		return name
+	}
+	_, readme := p.readme()
+	starters := slices.DeleteFunc(p.glob("*.py"), func(name string) bool {
+		return !matches(`(?m)^import streamlit|\.launch\(|web\.run_app\(|serve_forever\(`, p.code(name))
+	})
+	return p.which(find(`(?:streamlit|chainlit) run (\S+\.py)`, readme), when(len(starters) == 1, cmp.Or(starters...)))
 }
 
 // root returns the directory from which a file and its imports are found.

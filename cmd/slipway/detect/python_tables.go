@@ -3,6 +3,7 @@ package detect
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -42,11 +43,11 @@ func (p *python) alchemy() {
 	if command := find(`\bflask (\w+)`, p.ownStart()); command != "" { // a command of the app may run the migrations
 		p.ownTables = p.mentions(`(?m)^def `+command+`\(.*\n(?:[ \t].*\n|\n)*?[ \t]+upgrade\(`, ".py")
 	}
-	switch {
+	switch dir := path.Dir(p.which("migrations/versions", "*/migrations/versions")); {
 	case p.ownTables:
-	case p.list.has("flask-migrate") && p.has("migrations/versions") && p.object != "":
+	case p.list.has("flask-migrate") && dir != "." && p.object != "":
 		p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), from)
-		p.migrate("flask db upgrade", "migrations")
+		p.migrate("flask db upgrade"+when(dir != "migrations", " --directory "+commandLine([]string{dir})), dir)
 	case p.list.has("alembic") && p.has("alembic.ini"):
 		p.pointAlembic()
 		p.migrate("alembic upgrade head", "alembic.ini")

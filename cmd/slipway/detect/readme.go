@@ -101,7 +101,7 @@ func (l *detector) readmeTables() (from, sql string) {
 	sql = strings.Join(findAll(`(?mi)^ *(create table [^;(\n]*\s*\([^;]*\)[\w =]*;)`, text), "\n")
 	tables := slices.Sorted(slices.Values(findAll(`(?i)create table (?:if not exists )?\W*([\w.]+)`, sql)))
 	if len(sql) > sqlMax || matches("```|\\.\\.\\.", sql) || len(tables) != len(slices.Compact(tables)) ||
-		slices.ContainsFunc(l.names, func(name string) bool { return matches(`(?i)migrat`, name) }) {
+		slices.ContainsFunc(l.names, func(name string) bool { return matches(`(?i)migrat|\.sql$`, name) }) {
 		return "", ""
 	}
 	return from, sql

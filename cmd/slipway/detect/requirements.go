@@ -47,6 +47,9 @@ func (l *detector) readRequirements() (*requirements, error) {
 			list = named
 		}
 	}
+	if matches(`^\s*(?:-e )?\.\s*$`, l.code(list)) && project != nil { // it only names the project
+		list = ""
+	}
 	switch {
 	case l.has("uv.lock") && project != nil:
 		r.tool, r.file = "uv", "uv.lock"

@@ -19,7 +19,8 @@ type ruby struct {
 }
 
 func openRuby(l *detector) (stack, error) {
-	r := &ruby{detector: l, isRails: l.has("config/application.rb")}
+	r := &ruby{detector: l, isRails: l.has("config/application.rb") &&
+		(!l.has("config.ru") || matches(`(?i)rails|railties`, l.code("Gemfile", "config/application.rb")))}
 	skip := false
 	for line := range strings.Lines(l.code("Gemfile")) {
 		only := matches(`\bgroups?\b.*:(?:development|test)`, line) && !strings.Contains(line, "production")

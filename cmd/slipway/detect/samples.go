@@ -8,10 +8,13 @@ import (
 )
 
 // sampleMark is what the name of a sample has more than the file that is made from it.
-const sampleMark = `[._-](?:example|sample|dist|template)\b|^(?:_|(?:example|sample)[._-])`
+const sampleMark = `[._-](?:example|sample|dist|template)\b|^(?:example|sample)[._-]`
 
 // madeFrom returns the file that developers make from a sample; for any other file, that one.
 func madeFrom(sample string) string {
+	if name := find(`^_((?:db|database|config)\.php)$`, path.Base(sample)); name != "" {
+		return path.Join(path.Dir(sample), name)
+	}
 	return path.Join(path.Dir(sample), compiled(sampleMark).ReplaceAllString(path.Base(sample), ""))
 }
 
@@ -57,15 +60,19 @@ func (l *detector) checkImports() (missing []string) {
 	return missing
 }
 
-// importer returns a source in JavaScript or Python that fails without a file, or "".
+// importer returns a source that fails without a file, or "".
 func (l *detector) importer(name string) string {
 	stem := strings.TrimSuffix(name, path.Ext(name))
 	if l.which(stem, stem+".[jt]s", stem+".[jt]sx") != "" { // the import may mean that
 		return ""
 	}
+	if user, _ := l.search(`include_\w+!\(.*["/]`+regexp.QuoteMeta(path.Base(name))+`"`, ".rs"); user != "" {
+		return user
+	}
 	if path.Ext(name) == ".php" {
 		file := `["'/]` + regexp.QuoteMeta(path.Base(name))
-		return when(l.inSource(`(?:file_exists|is_file)\(.*`+file) == "", l.inSource(`(?:require|include).*`+file))
+		optional := l.inSource(`[^! ] *(?:file_exists|is_file)\(.*` + file + `[^=\n]*\n`)
+		return when(optional == "", l.inSource(`(?:require|include).*`+file))
 	}
 	if path.Ext(name) == ".py" { // an import that is indented may be allowed to fail
 		module := regexp.QuoteMeta(path.Base(stem))

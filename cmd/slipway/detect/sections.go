@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -31,6 +32,7 @@ func (l *detector) fillSections() {
 		if l.database() != nil && !wired && l.fillSection(name, `database|db|mysql|postgres\w*|production`, "DATABASE") {
 			l.wired = true
 		}
+		l.fillURLs(name, wired)
 		if l.resource("redis") != nil && !l.reads("REDIS_URL") && l.fillSection(name, `redis`, "REDIS") {
 			l.about("REDIS_URL", name)
 		}
@@ -64,9 +66,53 @@ func (l *detector) fillSection(name, titles, resource string) bool {
 		l.lacks = "the addresses of the rack in " + name
 		return false
 	}
+	l.editAtStart(name, script)
+	return true
+}
+
+// fillURLs does that for whole addresses on localhost.
+func (l *detector) fillURLs(name string, wired bool) {
+	const address = `((?:mongodb|postgres\w*|redis)://(?:[\w:.-]*@)?(?:` + local + `)[\w:/?=&.-]*)`
+	for _, url := range findAll(address, l.code(name)) {
+		scheme, variable := find(`^(\w+)`, url), "REDIS_URL"
+		switch {
+		case l.own != nil || l.isEmbedded(name):
+			return
+		case scheme == "mongodb" && l.resource(scheme) != nil && !l.hasTransactions(): // sed would misread its &
+			variable = "MONGODB_URL"
+			l.set(variable, l.mongoURL(), name)
+		case l.databaseIs(family(scheme)) && !wired:
+			variable, l.wired = "APP_DATABASE_URL", true
+			l.set(variable, l.databaseAddress(scheme, ""), name)
+		case scheme == "redis" && l.resource(scheme) != nil:
+			l.about(variable, name)
+		default:
+			continue
+		}
+		l.editAtStart(name, ` -E "s,`+scheme+`://([^@ ]*@)?(`+local+`)[[:alnum:]_:/?=&.-]*,$`+variable+`,"`)
+	}
+}
+
+// editAtStart lets each process run sed on a file.
+func (l *detector) editAtStart(name, script string) {
 	l.atStart += "sed -i" + script + " " + commandLine([]string{"/app/" + name}) + "\n"
 	l.decide("each process writes the addresses of the rack into its "+name, "that file has those of a developer")
-	return true
+}
+
+// writeDotenv gives a program that insists on a .env, and may read nothing else, one with its variables.
+func (l *detector) writeDotenv() {
+	name := l.inSource(`SetConfigFile\("(?:\./)?\.env"\)`)
+	if name == "" || len(l.uses) == 0 {
+		return
+	}
+	if l.own != nil {
+		l.lacks = "its variables in .env"
+		l.check("%s reads its variables from .env, which does not have those of slipway.yml", name)
+		return
+	}
+	l.atStart += "{ echo; env | sed -nE \"s/^(" + strings.Join(slices.DeleteFunc(sorted(l.uses),
+		func(name string) bool { return !matches(`^\w+$`, name) }), "|") + `)=(.*)/\1='\2'/p"; } >> /app/.env` + "\n"
+	l.decide("each process writes its variables into its .env", name+" reads that file")
 }
 
 // isEmbedded reports whether a compiler may put a file into the program.

@@ -16,6 +16,7 @@ func TestSectionsAreFilledIn(t *testing.T) {
 		"config.yaml": {
 			`db:\n  host: localhost\n  port: 1\n  user: a # me\n  password: b\n  name: c\nmail:\n  password: b\n`,
 			`db:\n  host: "H"\n  port: 5\n  user: "U"\n  password: "P"\n  name: "N"\nmail:\n  password: b\n`},
+		"config.toml": {`url = "postgres://a:b@localhost:1/c?d=e"\n`, `url = "postgres://H/N"\n`},
 		"config.ini": {
 			`[web]\nHost = x\n[database]\nHost = 127.0.0.1:1\nUser = a\nPassword =\nName = c\n`,
 			`[web]\nHost = x\n[database]\nHost = H:5\nUser = U\nPassword = P\nName = N\n`},
@@ -34,7 +35,7 @@ func TestSectionsAreFilledIn(t *testing.T) {
 		script := strings.ReplaceAll(find(`(?s)/rack-start\n(.*)EOF`, p.Dockerfile), "/app/", dir+"/")
 		c := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", "cat", filepath.Join(dir, name))
 		c.Env = append(os.Environ(), "DATABASE_HOST=H", "DATABASE_PORT=5", "DATABASE_USER=U", "DATABASE_PASS=P",
-			"DATABASE_NAME=N")
+			"DATABASE_NAME=N", "APP_DATABASE_URL=postgres://H/N")
 		if got, err := c.CombinedOutput(); err != nil || string(got) != strings.ReplaceAll(texts[1], `\n`, "\n") {
 			t.Errorf("%s: %v\n%s\nby\n%s", name, err, got, script)
 		}

@@ -47,7 +47,8 @@ func mountPath(volume string) string { return volume[strings.Index(volume, ":")+
 
 // sqliteFile matches where a program opens SQLite. The group begins with the expression for the path.
 const sqliteFile = `(?:sqlite3?\.(?:connect|Open)\(|\.Open\("sqlite3?", *|Database(?:Sync)?\(|Connection::open\(|UseSqlite\(|` +
-	`new SQLite3\(|["']sqlite:["'] *\. *|drizzle\(|\b(?:url|database|storage|filename): *|` +
+	`(?:new SQLite3|\bsqlite3?|fast_app|\bdatabase|Sequel\.sqlite)\(|` +
+	`["']sqlite:["'] *\. *|drizzle\(|\b(?:url|database|storage|filename): *|` +
 	`["']sqlite:///["'] *\+ *)(.*)|["']sqlite(?:\+\w+)?://(/[\w.].*)|["']sqlite:///\{(\w+\})["']`
 
 // linkSQLite returns the steps for an app that has the path of its database in its source: its directory is a
@@ -61,6 +62,7 @@ func (l *detector) linkSQLite(endings ...string) (steps string) {
 		return "" // checkDatabase says so
 	}
 	l.checkOtherSQLite(files, endings)
+	steps = l.firstSQLite(files)
 	for _, file := range files {
 		if l.keepDirectory(file, files, from[file]) {
 			continue

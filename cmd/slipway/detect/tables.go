@@ -66,20 +66,43 @@ func (l *detector) checkTables() {
 	}
 }
 
-// sqlMax is the size of the largest script that the manifest gets a copy of, without its lines about the database.
-const sqlMax = 4 << 10
+// firstSQLite returns the step that makes the only file of SQLite from the only script with tables, if the app does not
+// do that itself. A new volume starts with that file.
+func (l *detector) firstSQLite(files []string) string {
+	name, text := l.onlyScript()
+	if name == "" || len(files) != 1 || l.has(files[0]) || l.origin != "." || l.migrates() || l.makesTables() ||
+		l.which("go.mod", "Cargo.toml", "*.sln*", "*.csproj") != "" || l.inSource(`(?i)create table`) != "" ||
+		matches(`(?i)auto_increment|\bserial\b|create database`, text) {
+		return ""
+	}
+	if user := l.inSource(regexp.QuoteMeta(path.Base(name))); user != "" && !l.standsAlone(user) {
+		return ""
+	}
+	l.ownTables = true
+	l.decide("SQLite starts with the tables of "+name, "nothing else makes them")
+	return apt("sqlite3") + "RUN mkdir -p " + path.Dir(files[0]) + " && sqlite3 " + files[0] + " < " +
+		commandLine([]string{name}) + "\n"
+}
 
-// firstScript lets a new database run the file with the app's tables, if there is one such, and it is no migration.
-func (l *detector) firstScript() bool {
-	var name, text string
+// onlyScript returns the file with the app's tables, if there is one such, and it is no migration.
+func (l *detector) onlyScript() (name, text string) {
 	for other, code := range l.sources(".sql") {
 		if matches(`(?i)create table`, code) && code != text {
 			if name != "" || matches(`(?i)migrat`, other) {
-				return false
+				return "", ""
 			}
 			name, text = other, code
 		}
 	}
+	return name, text
+}
+
+// sqlMax is the size of the largest script that the manifest gets a copy of, without its lines about the database.
+const sqlMax = 4 << 10
+
+// firstScript lets a new database run that file, or else the statements of the README.
+func (l *detector) firstScript() bool {
+	name, text := l.onlyScript()
 	foreign := `(?i)autoincrement|owner to|\bgrant |create (?:user|role)|\\c(?:onnect)? |create database (?:[^i]|i[^f])|` +
 		`drop database|` + cmp.Or(when(l.databaseIs("postgres"), "auto_increment|`"), `\bserial\b`)
 	sql := ""

@@ -82,6 +82,7 @@ func (l *detector) uploadDirs(writer string, uploads bool) (dirs [][2]string) {
 		}
 	}
 	for _, dir := range l.vacantDirs() {
+		dir = cmp.Or(find(`^(uploads)/`, dir), dir)
 		if matches(uploadsName, path.Base(dir)) && len(dirs) == 0 && l.namesDir(dir) != "" {
 			dirs = append(dirs, [2]string{dir, l.namesDir(dir)})
 		}
@@ -112,6 +113,8 @@ func (l *detector) destinations(name, text string) (dirs []string) {
 			dir := find(`string `+constant+` = "(\w+)"`, text)
 			dirs = append(dirs, when(dir != "", "wwwroot/"+dir))
 		}
+	case ".java", ".kt":
+		dirs = findAll(`(?:(?i:dir\w*|folder|location) *= *|Paths?\.(?:get|of)\()"(?:\./)?((?i:upload)[\w-]*)/?"[;)]`, text)
 	case ".rb": // CarrierWave
 		dirs = []string{when(matches(`(?ms)^\s*storage :file.*["']uploads/`, text), "public/uploads")}
 	default:

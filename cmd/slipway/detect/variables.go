@@ -54,12 +54,12 @@ const (
 		`PYTHON|COMPOSE|DOCKER|GITHUB_ACTION|NEXT_RUNTIME|GIN_MODE|CARGO|PGADMIN|FLASK)\w*|` +
 		`(?:GITHUB_)?CODESPACE\w+|WEBSITE_HOSTNAME|K_(?:SERVICE|REVISION)|GAE_\w+|` +
 		`PRIMARY_REGION|REMIX_DEV_\w+|` +
-		`CI_\w+|HOSTNAME|SYSTEMROOT|APPDATA|HTTPS?_PROXY|REQUEST_(?:URI|PATH|METHOD)|REDIRECT_HTTP\w+|RELEASE_NAME|SCRIPT_NAME|REMOTE_ADDR|HTTPS|HTTP_(?:X_\w+|CF_\w+|USER_AGENT|AUTHORIZATION|REFERER|ACCEPT\w*))$`
+		`CI_\w+|HOSTNAME|SYSTEMROOT|APPDATA|HTTPS?_PROXY|REQUEST_(?:URI|PATH|METHOD)|REDIRECT_HTTP\w+|RELEASE_NAME|SCRIPT_NAME|PATH_INFO|QUERY_STRING|REMOTE_ADDR|HTTPS|HTTP_(?:X_\w+|CF_\w+|USER_AGENT|AUTHORIZATION|REFERER|ACCEPT\w*))$`
 	// ownSecret is one that nobody but the app has to know.
-	ownSecret = `^(?:(?:APP|DJANGO|FLASK|AUTH|NEXTAUTH|BETTER_AUTH|PAYLOAD|HMAC|TOKEN|GUARDIAN|DEVISE|ACCESS|REFRESH|` +
+	ownSecret = `^(?:(?:APP|DJANGO|FLASK|AUTH|NEXTAUTH|BETTER_AUTH|PAYLOAD|HMAC|TOKEN|GUARDIAN|DEVISE|TOKEN_SIGNING|ACCESS|REFRESH|` +
 		`SECURITY|HONEYPOT|(?:\w+_)?(?:JWT|SESSIONS?|COOKIE|CSRF)(?:_\w+)?|AUTH_(?:REFRESH|FORGOT|CONFIRM)\w*|` +
 		`(?:ACCESS|REFRESH|API|TRANSFER|ACTIVATION|RESET)_TOKEN)_(?:SECRET(?:_KEY)?|SALT)|SECRET(?:_KEY(?:_BASE)?|_TOKEN)?|` +
-		`(?:JWT|HMAC|SESSION|COOKIE|SIGNING|JWT_SIGNING)_KEY|JWT_?SECRET(?:_(?:ACCESS|REFRESH))?|` +
+		`(?:JWT|HMAC|SESSION|COOKIE|SIGNING|JWT_(?:SIGNING|ACCESS|REFRESH))_KEY|JWT_?SECRET(?:_(?:ACCESS|REFRESH))?|` +
 		`NUXT_SESSION_PASSWORD|SECURITY_PASSWORD_SALT)$`
 	credential   = `KEY|SECRET|TOKEN$|PASS|_ID$|CLIENT_?ID|DSN|_SID$|USER|MAIL|SMTP|BUCKET|ACCOUNT|WEBHOOK|CREDENTIAL|SERVICE_ROLE`
 	databasePart = `^(?:\w+_)??(DB|DATABASE|POSTGRES|POSTGRESQL|PG|MYSQL|MARIADB|SQL|SQLALCHEMY_DATABASE|TYPEORM|REDIS|MONGO|MONGODB)_?` +
@@ -75,6 +75,9 @@ var platformAddresses = map[string]string{
 	"RENDER_EXTERNAL_HOSTNAME": ownHost, "RENDER_EXTERNAL_URL": ownURL, "RAILWAY_PUBLIC_DOMAIN": ownHost,
 	"RAILWAY_STATIC_URL": ownHost, "KOYEB_PUBLIC_DOMAIN": ownHost, "HEROKU_APP_DEFAULT_DOMAIN_NAME": ownHost,
 }
+
+// usualValues are settings of an app's own tokens, whose names say what they take.
+var usualValues = map[string]string{"ALGORITHM": "HS256", "JWT_ALGORITHM": "HS256", "ACCESS_TOKEN_EXPIRE_MINUTES": "30"}
 
 // fillVariables gives a value to each variable of the app whose purpose is clear, and names the others.
 func (l *detector) fillVariables() {
@@ -92,7 +95,7 @@ func (l *detector) fillVariables() {
 			continue
 		}
 		if l.pages && !l.isPublic(name) && !u.baked { // only the build can need it
-			u.open = u.bare && matches(credential, name)
+			u.open = u.bare && (matches(credential, name) || matches(`API`, name) && matches(local, u.example))
 		} else {
 			u.open = !l.fill(name, u) && !l.takeExample(name, u)
 		}
@@ -163,6 +166,12 @@ func (l *detector) fill(name string, u *use) bool {
 		return true
 	}
 	switch {
+	case matches(`\.(?:pem|key)$`, example) && matches(`JWT`, name):
+		if file := path.Clean(find(`^(?:%[\w.]+%/)?(.*)`, example)); !l.has(file) {
+			l.doubt("%s names the key %s, which is not in the source: nobody can log in until you give it one", name, file)
+		}
+	case u.bare && example == "" && usualValues[name] != "" && l.inSource(`jwt\.(?:encode|sign)\(`) != "":
+		l.set(name, usualValues[name], "the usual value")
 	case matches(ownSecret, name),
 		u.signs && matches(`SECRET|(?:^|_)KEY$`, name) && !matches(`PUBLIC|PRIVATE|CLIENT|SUPABASE`, name):
 		length := 64
@@ -173,7 +182,7 @@ func (l *detector) fill(name string, u *use) bool {
 	case l.own != nil && l.own.env[name] != "":
 	case l.ownAddress(name, u) != "":
 		l.set(name, l.ownAddress(name, u), u.from)
-	case matches(`ALLOWED_HOSTS$`, name) && !strings.Contains(example, "["):
+	case matches(`ALLOWED_HOSTS$`, name) && !strings.HasPrefix(example, "["):
 		l.set(name, "*", u.from) // the routers pass on only requests for the app
 	case matches(`(?:^|_)(?:DB|DATABASE)_(?:DIALECT|TYPE|DRIVER)$`, name) && l.database() != nil && u.read &&
 		(example == "" && u.bare || isSQL(example) && !l.databaseIs(family(example))):

@@ -57,6 +57,13 @@ func (n *node) chooseMember() error {
 			served, dirs = append(served, p), slices.DeleteFunc(dirs, func(dir string) bool { return dir == p.dir })
 		}
 	}
+	for _, p := range members { // a manual is not what a workspace is about
+		if n.Program == "" && len(dirs) > 1 && slices.Contains(dirs, p.dir) &&
+			p.uses("vitepress", "@docusaurus/core", "@astrojs/starlight", "nextra", "fumadocs-core") {
+			dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == p.dir })
+			n.decide("not the app in "+p.dir, "it is a manual")
+		}
+	}
 	dir, err := n.choose(dirs)
 	if err != nil {
 		return err
