@@ -12,7 +12,7 @@ func (f *fakeRack) ListGit(context.Context, *pb.AppRequest) (*pb.Documents, erro
 	const commit = "3f786850e387550fdab836ed7e6dc881de23001b"
 	return pb.Docs([]api.GitInfo{{
 		GitConnection: api.GitConnection{App: "shop", Previews: &api.PreviewSettings{Max: 5}, Problem: sick(f, hostile),
-			GitSettings: api.GitSettings{Host: "gitea", Repository: "acme/shop", Branch: "main"}},
+			GitSettings: api.GitSettings{Host: "gitea", Repository: "acme/shop", Branch: "main" + sick(f, hostile)}},
 		URL: "https://git.example.com/acme/shop",
 		Runs: []api.GitRun{{Target: "shop", Commit: commit, Title: "Fix " + sick(f, hostile), Author: "gitea:ann",
 			Status: api.RunLive, Deployment: "D12", Created: f.ago(time.Hour)}},
