@@ -72,7 +72,9 @@ func getenv(file, variable string) string {
 // urlChanges returns the URLs of databases in a file, each with what replaces it.
 func (l *detector) urlChanges(name, text string, mongo, sql bool) (changes [][2]string) {
 	const address = `(?m)(["'](?:mongodb|postgres|mysql)[\w+]*://(?:[^\s"'@/]*@)?(?:` + local + `)[^\s"']*["'])\s*(?:[,;)]|$)`
-	for _, literal := range findAll(address, text) {
+	// One for MongoDB that is put together without a login cannot work, whatever its parts are.
+	const joined = "(`mongodb://(?:\\$\\{|" + local + ")[^`@\\n]*`)\\s*[,;)\\n]"
+	for _, literal := range findAll(address+"|"+joined, text) {
 		switch scheme := find(`([\w+]+):`, literal); {
 		case scheme == "mongodb" && mongo:
 			l.set("MONGODB_URL", l.mongoURL(), name)

@@ -46,6 +46,9 @@ func (l *detector) connection(name, example string) string {
 		if strings.HasPrefix(name, "JDBC_DATABASE") && !l.reads("JDBC_DATABASE_USERNAME") && !l.ownSettings { // as on Heroku
 			return jdbcURL(l.database().Type) + "?user=${DATABASE_USER}&password=${DATABASE_PASS}"
 		}
+		if strings.HasSuffix(name, "STRING") && l.which("*.sln*", "*.csproj") != "" {
+			return dotnetSQL
+		}
 		return l.databaseAddress(scheme, example)
 	case l.database() != nil && prefix != "":
 		l.wired = l.wired || matches(`HOST|SERVER|ADDR`, part)
@@ -66,7 +69,8 @@ func (l *detector) opens(name string) bool {
 	if known := name == "MONGODB" || name == "ATLAS_URI"; known || u == nil {
 		return known
 	}
-	text, read := l.code(u.from, u.reader), `[\w.]*(?:[eE]nv|ENV)\w*(?:\.get|\.fetch)?[.(\["']+`+regexp.QuoteMeta(name)+`\b`
+	text := l.code(u.from, u.reader)
+	read := `[\w.]*(?:[eE]nv|ENV)\w*(?:\.get|\.fetch)?[.(\["']+` + regexp.QuoteMeta(name) + `\b`
 	alias := find(`(\w+) *:?= *`+read, text)
 	return matches(call+`(?:`+read+when(alias != "", `|`+alias+`\s*[,)}]`)+`)`, text)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -12,10 +13,12 @@ import (
 
 const (
 	// writesFiles matches a source that writes any file, also by a database that lives in one.
-	writesFiles = `\b(?:write|append)File(?:Sync)?\(|\b(?:writeJson(?:Sync)?|Bun\.write|outputFile|createWriteStream|JSONFile\w*|FileSync)\(|` +
+	writesFiles = `\b(?:write|append)File(?:Sync)?\(|\b(?:writeJson(?:Sync)?|Bun\.write|outputFile|` +
+		`createWriteStream|JSONFile\w*|FileSync)\(|` +
 		`["'](?:lowdb|nedb|@seald-io/nedb|node-json-db|node-persist|lokijs|pouchdb|@electric-sql/pglite)\b|new Level\(|` +
 		`\.to_(?:csv|pickle)\((?:["']|[A-Z_]+[,)])|new FileOutputStream\(|:dets\.open_file|CubDB|StreamWriter\("|` +
-		`\bf?open\((?:[^()]|\([^()]*\))*, *(?:mode=)?["'][wa]b?\+?["']|\.write_(?:text|bytes)\(|TinyDB\(|shelve\.open|PersistentClient\(|` +
+		`\bf?open\((?:[^()]|\([^()]*\))*, *(?:mode=)?["'][wa]b?\+?["']|\.write_(?:text|bytes)\(|TinyDB\(|` +
+		`shelve\.open|PersistentClient\(|` +
 		`(?:os|ioutil)\.(?:WriteFile|Create)\(|os\.O_CREATE|\b(?:b?bolt|badger|leveldb|buntdb|storm|pebble)\.Open\w*\(|` +
 		`file_put_contents\(|\bFile\.(?:write|(?:Write|Append)All\w+)\(|(?:PStore|YAML::Store)\.new|Files\.write\w*\(|` +
 		`new FileWriter\(|fs::write\(|File::create\(|sled::open|LiteDatabase\(`
@@ -96,6 +99,14 @@ func (l *detector) keepDirectory(file string, written []string, from string) boo
 	}
 	l.keep(l.volumeName("files"), path.Join(l.workdir, dir), "the directory "+dir, from)
 	return true
+}
+
+// isDataDir reports whether a variable can move the directory for data, of which the source has no files.
+func (l *detector) isDataDir(name string, u *use) bool {
+	example := cmp.Or(u.example, u.fallback)
+	return matches(`(?:^|_)(?:DATA|STORAGE)_(?:DIR|DIRECTORY|FOLDER)$`, name) && u.read &&
+		l.own == nil && l.which(path.Join(cmp.Or(example, "data"), "[^.]*")) == "" &&
+		!matches(`[jJ]oin\(.*,.*\b`+regexp.QuoteMeta(name), l.code(u.reader)) // that would put it below another
 }
 
 // volumeName returns a name that no volume of web has yet.

@@ -140,7 +140,8 @@ func databaseURL(scheme string) string {
 
 // extendPostgres takes another image for an app that needs an extension which the usual one lacks.
 func (l *detector) extendPostgres() {
-	const needs = `(?i)(?:create extension (?:if not exists )?|enable_extension )\W*(vector|postgis)\b|\b(Vector)Extension\(`
+	const needs = `(?i)(?:create extension (?:if not exists )?|enable_extension )\W*(vector|postgis)\b|` +
+		`\b(Vector)Extension\(`
 	r := l.database()
 	if r.Type != "postgres" || r.Image != "" {
 		return

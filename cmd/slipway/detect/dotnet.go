@@ -105,6 +105,9 @@ func (d *dotnet) keepKeys() {
 	}
 }
 
+const dotnetSQL = "Server=${DATABASE_HOST};Port=${DATABASE_PORT};Database=${DATABASE_NAME};" +
+	"User Id=${DATABASE_USER};Password=${DATABASE_PASS}"
+
 const dotnetRedis = "${REDIS_HOST}:${REDIS_PORT},password=${REDIS_PASS}"
 
 // migrations runs those of Entity Framework, if the app does not. Its tools make a program of them.

@@ -69,7 +69,7 @@ func (d *dotnet) connect() {
 				value = d.mongoURL()
 			case d.database() != nil:
 				d.wired = true
-				value = "Server=${DATABASE_HOST};Port=${DATABASE_PORT};Database=${DATABASE_NAME};User Id=${DATABASE_USER};Password=${DATABASE_PASS}"
+				value = dotnetSQL
 			case d.sqlite && d.keepSQLite(name):
 				d.sqliteKept = true
 				value = "Data Source=" + dataDir + "/" + strings.ToLower(key) + ".db"
@@ -85,7 +85,8 @@ func (d *dotnet) connect() {
 
 // connectionNames returns those of the connection strings that a source reads in production.
 func (d *dotnet) connectionNames(text string) (names []string) {
-	const reads = `(?:GetConnectionString|Add(?:Npgsql|MySql|Sqlite|Redis)\w*(?:<\w+>)?)\((?:connectionName: )?("\w+"|[A-Z][\w.]+)[,)]|` +
+	const reads = `(?:GetConnectionString|Add(?:Npgsql|MySql|Sqlite|` +
+		`Redis)\w*(?:<\w+>)?)\((?:connectionName: )?("\w+"|[A-Z][\w.]+)[,)]|` +
 		`"ConnectionStrings:(\w+")|Add\w*(?:DbContext<\w+>|DataSource)\(("\w+")`
 	for _, name := range findAll(reads, withoutDevelopment(text)) {
 		if !strings.HasSuffix(name, `"`) {

@@ -68,7 +68,8 @@ func (l *detector) checkLocalhost() {
 	const (
 		address = "((?:https?|wss?|amqp|nats|mongodb|postgres\\w*|mysql|redis)://(?:[^\\s\"'@/]*@)?(?:" + local + ")(?::\\d+)?)"
 		// harmless matches a line that only has a default, prints the address, or lets it in.
-		harmless = `(?i)env|\|\||\?\?|\s\?\s|^\s*[?:]|\bor\b|\$\{\w+:|default[^s]|fallback|\bdev(?:\b|elop|_)|isDev|log(?:ger|ging|f)?\b|` +
+		harmless = `(?i)env|\|\||\?\?|\s\?\s|^\s*[?:]|\bor\b|\$\{\w+:|default[^s]|fallback|\bdev(?:\b|elop|_)|` +
+			`isDev|log(?:ger|ging|f)?\b|` +
 			`print|\bputs\b|\binfof?!?\(|Information|debug|cors|` +
 			`origin|allow|swagger|example|placeholder|listen|running|@Value|new URL\(|includes|startsWith|==|` +
 			`^\s*["'][^"']*["'],?\s*$|"urls?":|UseUrls|\.Run\(|\burl: *["']{2}|'url' =>|help|usage|description`
@@ -76,7 +77,8 @@ func (l *detector) checkLocalhost() {
 	var found []string
 	look := func(name, text string) {
 		for line := range strings.Lines(text) {
-			if !strings.Contains(line, "://") {
+			if !strings.Contains(line, "://") ||
+				slices.Contains(pageEndings, path.Ext(name)) && !matches("[\"'`]\\w+://", line) { // it is prose
 				continue
 			}
 			line = compiled(`\s(?://|#) .*`).ReplaceAllString(line, "")
@@ -123,7 +125,8 @@ func (l *detector) checkPlaceholders() {
 		for _, found := range compiled(line).FindAllStringSubmatch(l.code(name), -1) {
 			empty := found[2] == "" && strings.HasSuffix(found[0], `"`) && matches(`(?i)secret|api.?key`, found[1])
 			if (empty || matches(placeholder, found[2])) && !strings.HasPrefix(found[2], "${") &&
-				!matches(`datasource|^password$`, found[1]) && !l.overrides(found[1]) {
+				!matches(`datasource|^password$`, found[1]) &&
+				(!l.overrides(found[1]) || strings.Count(l.code(name), found[1]) > 1) {
 				keys = append(keys, found[1])
 			}
 		}

@@ -31,7 +31,8 @@ func openElixir(l *detector) (stack, error) {
 
 func (e *elixir) uses(name string) bool { return strings.Contains(e.mix, "{:"+name+",") }
 
-const elixirDrivers = "postgres postgrex ash_postgres\nmysql myxql\nsqlite ecto_sqlite3 ash_sqlite\nredis redix"
+const elixirDrivers = "postgres postgrex ash_postgres\nmysql myxql\nsqlite ecto_sqlite3 ash_sqlite\n" +
+	"redis redix phoenix_pubsub_redis"
 
 func (e *elixir) needs() {
 	e.closed = e.own == nil // a release has no mix

@@ -121,7 +121,8 @@ func (g *golang) needs() {
 	}
 	g.migrations()
 	g.answers(".go")
-	g.patch += g.leaveLoopback(`(?:Listen\w*|Run|Start|Server\{\s*Addr:|\b(?:addr|address|(?:listen|server|http)Addr) :?=)`+
+	g.patch += g.leaveLoopback(`(?:Listen\w*|Run|Start|Server\{\s*Addr:|\b(?:addr|address|(?:listen|server|`+
+		`http)Addr) :?=)`+
 		`\(?\s*(?:"tcp", )?(?:fmt\.Sprintf\()?"(localhost|127\.0\.0\.1):`, ".go")
 }
 
@@ -274,7 +275,8 @@ func (l *detector) filesToRead(ending string) (steps string) {
 			continue
 		}
 		stem := when(matches(`^(?:config|app|settings|Rocket)\.(?:ya?ml|toml|json|env|ini)$|`+
-			`^(?:templates|views|static|public|assets|locales|conf)$`, name), "|.") // frameworks know these
+			`^(?:templates|views|static|public|assets|locales|conf)$`, name) ||
+			strings.Contains(l.atStart, "/app/"+name+"/"), "|.") // frameworks know these
 		if from, _ := l.search("[\"`](?:file:/*|%s/|\\{\\}/)?(?:\\./)?"+
 			regexp.QuoteMeta(name)+"[\"`/]"+stem, ending); from != "" {
 			steps += fmt.Sprintf("COPY %s %[1]s\n", name)

@@ -131,7 +131,8 @@ func (j *java) isBefore3() bool { return j.major() == 1 || j.major() == 2 }
 
 // major returns the version of Spring Boot; 0 if the build does not tell.
 func (j *java) major() int {
-	const version = `(?:framework\.boot["')]+|spring-boot-(?:starter-parent|dependencies)\S*)\s*(?:<version>|version \S)(\d)\.|` +
+	const version = `(?:framework\.boot["')]+|spring-boot-(?:starter-parent|dependencies)\S*)\s*(?:<version>|` +
+		`version \S)(\d)\.|` +
 		`(?i:spring[.-]?boot[.-]?(?:version)?)(?:>| *= *["'])(\d)\.`
 	return number(find(version, j.text+j.code("gradle/libs.versions.toml")))
 }

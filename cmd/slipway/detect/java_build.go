@@ -36,7 +36,8 @@ func (j *java) gradleProject() string {
 // version returns the long-term release of Java that the app needs.
 func (j *java) version() string {
 	asked := number(find(`<(?:java\.version|maven\.compiler\.(?:release|source|target)|release)>(?:1\.)?(\d+)<|`+
-		`(?:JavaLanguageVersion\.of|jvmToolchain)\((\d+)\)|sourceCompatibility\s*=\s*\D*(?:1[._])?(\d+)|java\.runtime\.version=(?:1\.)?(\d+)`,
+		`(?:JavaLanguageVersion\.of|jvmToolchain)\((\d+)\)|sourceCompatibility\s*=\s*\D*(?:1[._])?(\d+)|`+
+		`java\.runtime\.version=(?:1\.)?(\d+)`,
 		j.text+j.read("system.properties")))
 	from := j.file
 	if asked == 0 {
@@ -88,7 +89,8 @@ func (j *java) buildStage(version, task string) string {
 // licence asks for the key that commercial parts of Vaadin need. It returns the option that gives it to the build.
 func (j *java) licence() string {
 	const key = "VAADIN_OFFLINE_KEY"
-	name := j.inSource(`com\.vaadin\.flow\.component\.(?:board|charts|crud|dashboard|gridpro|map|richtexteditor|spreadsheet)\.`)
+	name := j.inSource(`com\.vaadin\.flow\.component\.(?:board|charts|crud|dashboard|gridpro|map|` +
+		`richtexteditor|spreadsheet)\.`)
 	if name == "" {
 		return ""
 	}

@@ -88,8 +88,8 @@ func (j *java) fitSchema() {
 	switch ddl := j.property("spring.jpa.hibernate.ddl-auto"); {
 	case strings.HasPrefix(ddl, "create"):
 		j.set("SPRING_JPA_HIBERNATE_DDL_AUTO", "update", "with create, each start would empty the database")
-	case (ddl == "" || ddl == "validate" || ddl == "none") && strings.Contains(j.text, "data-jpa") && !matches(`flyway|liquibase`, j.text) &&
-		!j.mentions(`(?i)create table`, ".sql"):
+	case (ddl == "" || ddl == "validate" || ddl == "none") && strings.Contains(j.text, "data-jpa") &&
+		!matches(`flyway|liquibase`, j.text) && !j.mentions(`(?i)create table`, ".sql"):
 		j.set("SPRING_JPA_HIBERNATE_DDL_AUTO", "update", "nothing else makes the tables")
 	}
 }

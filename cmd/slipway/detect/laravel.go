@@ -90,7 +90,7 @@ func (p *php) laravelVariables(example map[string]string) {
 		p.set("DB_CONNECTION", "sqlite", from)
 		p.set("DB_DATABASE", "/var/www/html/storage/app/database.sqlite", from)
 	}
-	if p.mentions(`Mail::|->notify\(|MustVerifyEmail|Password::send`, ".php") {
+	if p.mentions(`Mail::|->notify\(|implements .*MustVerifyEmail|Password::send`, ".php") {
 		p.check("the app sends mail: set MAIL_MAILER and the other variables of config/mail.php with slipway env set")
 	}
 }
@@ -100,7 +100,8 @@ func (p *php) laravelReads() {
 	for name, text := range p.sources(".php") {
 		for line := range strings.Lines(when(matches(`^(?:app|routes)/|^config/(?:services|database)\.php`, name), text)) {
 			const usual = `^(?:APP|DB|DATABASE|MYSQL_ATTR|REDIS|MAIL\w*|POSTMARK|RESEND|AWS|SES|SLACK|SPARKPOST)_`
-			if variable := find(`\benv\(["'](\w+)`, line); variable != "" && !matches(usual, variable) {
+			if variable := find(`\benv\(["'](\w+)`, line); variable != "" && !matches(usual, variable) &&
+				(!strings.HasPrefix(variable, "STRIPE") || matches(`stripe|cashier`, p.read("composer.json"))) {
 				p.readLine(name, line, false)
 			}
 		}

@@ -18,7 +18,8 @@ func (l *detector) place(file, expression string) string {
 		expression = value(name)
 	}
 	expression = asJoin(expression)
-	const joined = `^(?:(?:os\.)?path\.(?:join|resolve)\(\s*([\w.]+(?:\(\))?),|(public_path)\()((?:\s*["'][\w./-]+["'],?)+)\s*\)`
+	const joined = `^(?:(?:os\.)?path\.(?:join|resolve)\(\s*([\w.]+(?:\(\))?),|` +
+		`(public_path)\()((?:\s*["'][\w./-]+["'],?)+)\s*\)`
 	name := find(`^["'](?:file:|Data Source=)?([\w.][\w./-]*)(?:\?[^"']*)?["']\s*(?:[,;)}]|$)`, expression)
 	if found := compiled(joined).FindStringSubmatch(expression); found != nil {
 		dir, inside := strings.CutPrefix(path.Dir(file)+"/", strings.TrimPrefix(l.origin+"/", "./"))

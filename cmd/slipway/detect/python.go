@@ -35,7 +35,7 @@ func openPython(l *detector) (stack, error) {
 		p.manage = ""
 	}
 	command, _ := l.webCommand()
-	if list.file == "" && p.manage == "" && p.main() == "" && l.own == nil &&
+	if list.file == "" && p.manage != "manage.py" && p.main() == "" && l.own == nil &&
 		l.which("*/requirements.txt", "*/pyproject.toml") != "" {
 		return nil, l.notKnown("pyproject.toml has only the settings of tools")
 	}
@@ -78,13 +78,7 @@ redis redis django-redis rq django-rq arq channels-redis aioredis`
 func (p *python) needs() {
 	p.readUses(".py")
 	p.packageVariables(cmp.Or(p.list.file, "the imports"), p.list.has)
-	found := drivers(pythonDrivers, cmp.Or(p.list.file, "the imports"), p.list.has)
-	if strings.Contains(p.list.packages["celery"], "redis") {
-		found = append(found, driver{"redis", "celery[redis] in " + p.list.file})
-	}
-	if name, _ := p.search(`sqlite|(?:fast_app|\bdatabase)\(["'][\w./]+\.db`, ".py"); name != "" {
-		found = append(found, driver{"sqlite", name})
-	}
+	found := p.drivers()
 	p.restartWorkers = p.own == nil
 	if line := find(`(?m)^\s*(["'].*)$`, p.code(p.list.file)); line != "" &&
 		path.Ext(p.list.file) == ".txt" {
@@ -103,12 +97,39 @@ func (p *python) needs() {
 		p.checkMain()
 		p.checkCommands()
 	}
-	if p.list.has("rq") && p.resource("redis") != nil {
-		p.set("RQ_REDIS_URL", "${REDIS_URL}", "rq in "+p.list.file)
-	}
+	p.rqWorker()
 	if name, _ := p.search(`(?m)^\w+ = Celery\(`, ".py"); name != "" && p.resource("redis") != nil {
 		p.set("CELERY_BROKER_URL", "${REDIS_URL}", name)
 		p.work("worker", "celery --app "+p.module(name)+" worker --concurrency 2", name)
+	}
+}
+
+// drivers returns those that the app uses.
+func (p *python) drivers() []driver {
+	found := drivers(pythonDrivers, cmp.Or(p.list.file, "the imports"), p.list.has)
+	if strings.Contains(p.list.packages["celery"], "redis") {
+		found = append(found, driver{"redis", "celery[redis] in " + p.list.file})
+	}
+	// A driver that came with a list from elsewhere does not count, if the source has only the address of a file.
+	if p.manage == "" && p.inSource(`["']sqlite:///`) != "" && p.inSource(`(?i)postgres|psycopg|asyncpg|mysql`) == "" &&
+		!slices.ContainsFunc(sorted(p.uses), func(name string) bool { return matches(`DB|DATABASE|SQL|PG|POSTGRES`, name) }) {
+		found = slices.DeleteFunc(found, func(d driver) bool { return isSQL(d.kind) })
+	}
+	if name, _ := p.search(`sqlite|(?:fast_app|\bdatabase)\(["'][\w./]+\.db`, ".py"); name != "" {
+		found = append(found, driver{"sqlite", name})
+	}
+	return found
+}
+
+// rqWorker adds the service that works off the queues which the source names.
+func (p *python) rqWorker() {
+	if !p.list.has("rq") || p.resource("redis") == nil {
+		return
+	}
+	p.set("RQ_REDIS_URL", "${REDIS_URL}", "rq in "+p.list.file)
+	const queue = `\bQueue\((?:["']([\w-]+)["'], *)?connection=`
+	if name := p.inSource(queue); name != "" && p.manage == "" {
+		p.work("worker", strings.TrimSpace("rq worker default "+strings.Join(findAll(queue, p.code(name)), " ")), name)
 	}
 }
 

@@ -47,7 +47,9 @@ func (l *detector) readRequirements() (*requirements, error) {
 			list = named
 		}
 	}
-	if matches(`^\s*(?:-e )?\.\s*$`, l.code(list)) && project != nil { // it only names the project
+	const framework = `(?mi)^(?:django|flask|fastapi|quart)\b`
+	if text := l.code(list); !matches(framework+`|^-r`, text) && // then it has only the server, or names the project
+		matches(framework, strings.Join(project.texts("project", "dependencies"), "\n")) {
 		list = ""
 	}
 	switch {

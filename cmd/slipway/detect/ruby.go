@@ -51,7 +51,8 @@ func (l *detector) locked(gem string) string {
 	return find(`(?m)^    `+gem+` \(([\d.]+)`, l.read("Gemfile.lock"))
 }
 
-const rubyDrivers = "postgres pg sequel_pg\nmysql mysql2 trilogy\nsqlite sqlite3\nmongodb mongoid mongo\nredis redis sidekiq resque"
+const rubyDrivers = "postgres pg sequel_pg\nmysql mysql2 trilogy\nsqlite sqlite3\n" +
+	"mongodb mongoid mongo\nredis redis sidekiq resque"
 
 func (r *ruby) needs() {
 	r.readUses(".rb", ".ru", ".yml")

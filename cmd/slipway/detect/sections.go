@@ -25,6 +25,9 @@ func (l *detector) fillSections() {
 	}
 	wired := l.wired
 	for _, name := range l.settingsFiles() {
+		if l.sourceDir() == "src" && !matches(`^(?:conf\w*/|(?:config|settings)\.\w+$)`, name) {
+			continue // the image of a compiled program may not have it
+		}
 		if name == "config/config.json" && strings.Contains(l.read(name), "use_env_variable") && l.database() != nil {
 			l.wired = l.wired || strings.Contains(l.read(name), `"DATABASE_URL"`)
 			continue
@@ -41,7 +44,8 @@ func (l *detector) fillSections() {
 
 // fillSection does that for the section of a file with one of some titles. It reports false unless that is complete.
 func (l *detector) fillSection(name, titles, resource string) bool {
-	section := find(`(?mi)^([ \t]*["\[]?(?:`+titles+`)(?:\]|"?: *\{?) *\n(?:.*\w"? *(?:=|: *[^\s{]).*\n|[ \t]*(?:[#;].*)?\n)+)`,
+	section := find(`(?mi)^([ \t]*["\[]?(?:`+titles+`)(?:\]|"?: *\{?) *\n(?:.*\w"? *(?:=|: *[^\s{]).*\n|`+
+		`[ \t]*(?:[#;].*)?\n)+)`,
 		l.read(name)+"\n")
 	title, body, _ := strings.Cut(section, "\n")
 	script, parts := "", ""
@@ -126,10 +130,10 @@ func (l *detector) isEmbedded(file string) bool {
 	return false
 }
 
-// addEntrypoint lets the last stage of our image run the commands of fillSections.
+// addEntrypoint lets each stage of our image that starts the app run those commands first.
 func (l *detector) addEntrypoint() {
-	if at := strings.LastIndex(l.Dockerfile, "USER 1000\n"); l.atStart != "" && at >= 0 {
-		l.Dockerfile = l.Dockerfile[:at] + "COPY <<\"EOF\" /rack-start\nset -e\n" + l.atStart +
-			"exec \"$@\"\nEOF\nENTRYPOINT [\"sh\", \"/rack-start\"]\n" + l.Dockerfile[at:]
+	if l.atStart != "" {
+		l.Dockerfile = strings.ReplaceAll(l.Dockerfile, "\nCMD ", "\nCOPY <<\"EOF\" /rack-start\nset -e\n"+l.atStart+
+			"exec \"$@\"\nEOF\nENTRYPOINT [\"sh\", \"/rack-start\"]\nCMD ")
 	}
 }

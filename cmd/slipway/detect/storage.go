@@ -105,7 +105,7 @@ func (l *detector) sqliteFiles(endings []string) (files []string, from map[strin
 		if file := find(`url *= *"file:([\w.][\w./-]*)`, text); file != "" && path.Ext(name) == ".prisma" && l.origin == "." {
 			add(path.Join(path.Dir(name), file), name)
 		}
-		for _, expression := range findAll(sqliteFile, text) {
+		for _, expression := range sqliteExpressions(text) {
 			// Nobody sets a variable that has a default.
 			expression = compiled(`^process\.env\.\w+ *(?:\|\||\?\?) *`).ReplaceAllString(expression, "")
 			if rest, isURL := strings.CutPrefix(expression, "/"); isURL {
@@ -132,6 +132,16 @@ func (l *detector) sqliteFiles(endings []string) (files []string, from map[strin
 		}
 	}
 	return files, from
+}
+
+// sqliteExpressions returns what sqliteFile finds, also within another match.
+func sqliteExpressions(text string) (all []string) {
+	for _, rest := range findAll(sqliteFile, text) {
+		for ; rest != ""; rest = find(sqliteFile, rest[:min(len(rest), 500)]) {
+			all = append(all, rest)
+		}
+	}
+	return all
 }
 
 // sqliteTexts adds the files of SQLite that a source or its settings name in a text of their own.

@@ -17,7 +17,8 @@ const usesTables = `(?i:\b(?:select [\w*, .]+ from|insert into|delete from) ["\w
 // seesToTables reports whether something makes the tables, or a check already says that nothing does.
 func (l *detector) seesToTables() bool {
 	named := slices.ContainsFunc(l.Checks, func(text string) bool { return strings.Contains(text, "starts empty") })
-	return named || l.env["SPRING_JPA_HIBERNATE_DDL_AUTO"].value == "update" || l.ownTables || l.migrates() || l.makesTables()
+	return named || l.env["SPRING_JPA_HIBERNATE_DDL_AUTO"].value == "update" || l.ownTables ||
+		l.migrates() || l.makesTables()
 }
 
 // checkOtherTables is checkTables for SQLite, and for a database outside the rack. That may have tables and data

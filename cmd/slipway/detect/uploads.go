@@ -11,7 +11,8 @@ const (
 	// savesUploads matches a source that puts files of its users on the disk.
 	savesUploads = `diskStorage\(|multer\(\{\s*dest|\w\.mv\(|secure_filename\(|` +
 		`\bfile\w*\.save\(|\.save\((?:os\.path|\w*path)|copyfileobj\(|SaveUploadedFile\(|\.SaveFile\(|` +
-		`(?s:FormFile\(.*(?:os|[fF]s|[fF]iles)\.(?:Create|OpenFile|WriteFile)\()|move_uploaded_file\(|\$\S+->move\(|->moveTo\(|` +
+		`(?s:FormFile\(.*(?:os|[fF]s|[fF]iles)\.(?:Create|OpenFile|WriteFile)\()|move_uploaded_file\(|` +
+		`\$\S+->move\(|->moveTo\(|` +
 		`->do_upload\(|` +
 		`(?s:MultipartFile.*(?:transferTo|Files\.(?:copy|write))\()|(?m:^\s*storage :file)|has_attached_file|` +
 		`(?s:(?i:multipart|busboy|upload).*createWriteStream\()|` +
@@ -19,7 +20,8 @@ const (
 	// uploadsSetting matches where any source says which directory gets them, and uploadsTo where one that saves them
 	// does. The group begins with the expression.
 	uploadsSetting = `(?i:upload\w*(?:dir|folder|path|dest)\w*|\$target_?dir)["'\]]* :?=\s*(?:Path\()?(.*)`
-	uploadsTo      = `(?:\bdest(?:ination)?:|\b(?:cb|callback)\(null,|uploadDir:|move_uploaded_file\([^,]*,|SaveUploadedFile\(\w+,|->move\()\s*(.*)`
+	uploadsTo      = `(?:\bdest(?:ination)?:|\b(?:cb|callback)\(null,|uploadDir:|move_uploaded_file\([^,]*,|` +
+		`SaveUploadedFile\(\w+,|->move\()\s*(.*)`
 	// uploadsName matches the name of a directory that is for them.
 	uploadsName = `(?i)^(?:\w+[_-])?upload(?:s|ed\w*)?$|^attachments$`
 )

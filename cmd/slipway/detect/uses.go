@@ -70,7 +70,7 @@ func (l *detector) readUses(endings ...string) {
 			continue
 		}
 		branch := false // the line is in a block of Python that only some settings reach
-		for line := range strings.Lines(text) {
+		for line := range strings.Lines(unwrapped(text)) {
 			if path.Ext(name) == ".py" && !strings.Contains(" \t\n)]", line[:1]) {
 				branch = matches(`^(?:if|elif|try)\b`, line) && !matches(`(?i)prod|not debug`, line)
 			}
@@ -83,6 +83,13 @@ func (l *detector) readUses(endings ...string) {
 	}
 }
 
+// unwrapped returns a source in which each call has the name of its variable and the default in one line, also if a
+// formatter has broken that.
+func unwrapped(text string) string {
+	text = compiled(`\(\n\s*(["'][A-Z][A-Z0-9_]+["'])(?:,?\s*(\))|(,)\s*)`).ReplaceAllString(text, "($1$2$3")
+	return compiled(`(\|\||\?\?)\n\s*(["'])`).ReplaceAllString(text, "$1 $2")
+}
+
 // readLine notes the variables that a line of a file reads.
 func (l *detector) readLine(file, line string, branch bool) {
 	settings := matches(`(?i)settings|config|env|application`, file)
@@ -91,7 +98,8 @@ func (l *detector) readLine(file, line string, branch bool) {
 			before, after := line[:at[2]], line[at[3]:]
 			u := l.about(line[at[2]:at[3]], file)
 			u.read, u.reader = true, file
-			u.signs = u.signs || matches(`jwt\.(?:sign|verify|encode|decode)\(|SignedString\(|cookieParser\(|app\.secret_key *=|\[.SECRET_KEY.\] *=|`+
+			u.signs = u.signs || matches(`jwt\.(?:sign|verify|encode|decode)\(|SignedString\(|cookieParser\(|`+
+				`app\.secret_key *=|\[.SECRET_KEY.\] *=|`+
 				`NewCookieStore\(`, before)
 			const orElse = `^(?:["']\s*,\s*(?:default\s*=\s*)?|["']?[\])]*(?: as \w+)?[\s)]*(?:\|\||\?\?|\?:|or\b|\{|\.unwrap_or\w*\()\s*)`
 			raises := matches(`^["']\)\s*(?:\|\|\s*(?:raise|$)|\.expect|\.unwrap\(\)|\?)`, after)

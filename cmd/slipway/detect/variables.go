@@ -54,9 +54,12 @@ const (
 		`PYTHON|COMPOSE|DOCKER|GITHUB_ACTION|NEXT_RUNTIME|GIN_MODE|CARGO|PGADMIN|FLASK)\w*|` +
 		`(?:GITHUB_)?CODESPACE\w+|WEBSITE_HOSTNAME|K_(?:SERVICE|REVISION)|GAE_\w+|` +
 		`PRIMARY_REGION|REMIX_DEV_\w+|` +
-		`CI_\w+|HOSTNAME|SYSTEMROOT|APPDATA|HTTPS?_PROXY|REQUEST_(?:URI|PATH|METHOD)|REDIRECT_HTTP\w+|RELEASE_NAME|SCRIPT_NAME|PATH_INFO|QUERY_STRING|REMOTE_ADDR|HTTPS|HTTP_(?:X_\w+|CF_\w+|USER_AGENT|AUTHORIZATION|REFERER|ACCEPT\w*))$`
+		`CI_\w+|HOSTNAME|SYSTEMROOT|APPDATA|HTTPS?_PROXY|REQUEST_(?:URI|PATH|METHOD)|REDIRECT_HTTP\w+|` +
+		`RELEASE_NAME|SCRIPT_NAME|PATH_INFO|QUERY_STRING|REMOTE_ADDR|HTTPS|HTTP_(?:X_\w+|CF_\w+|USER_AGENT|` +
+		`AUTHORIZATION|REFERER|ACCEPT\w*))$`
 	// ownSecret is one that nobody but the app has to know.
-	ownSecret = `^(?:(?:APP|DJANGO|FLASK|AUTH|NEXTAUTH|BETTER_AUTH|PAYLOAD|HMAC|TOKEN|GUARDIAN|DEVISE|TOKEN_SIGNING|ACCESS|REFRESH|` +
+	ownSecret = `^(?:(?:APP|DJANGO|FLASK|AUTH|NEXTAUTH|BETTER_AUTH|PAYLOAD|HMAC|TOKEN|GUARDIAN|DEVISE|` +
+		`TOKEN_SIGNING|ACCESS|REFRESH|` +
 		`SECURITY|HONEYPOT|(?:\w+_)?(?:JWT|SESSIONS?|COOKIE|CSRF)(?:_\w+)?|AUTH_(?:REFRESH|FORGOT|CONFIRM)\w*|` +
 		`(?:ACCESS|REFRESH|API|TRANSFER|ACTIVATION|RESET)_TOKEN)_(?:SECRET(?:_KEY)?|SALT)|SECRET(?:_KEY(?:_BASE)?|_TOKEN)?|` +
 		`(?:JWT|HMAC|SESSION|COOKIE|SIGNING|JWT_(?:SIGNING|ACCESS|REFRESH))_KEY|JWT_?SECRET(?:_(?:ACCESS|REFRESH))?|` +
@@ -182,8 +185,8 @@ func (l *detector) fill(name string, u *use) bool {
 	case l.own != nil && l.own.env[name] != "":
 	case l.ownAddress(name, u) != "":
 		l.set(name, l.ownAddress(name, u), u.from)
-	case matches(`ALLOWED_HOSTS$`, name) && !strings.HasPrefix(example, "["):
-		l.set(name, "*", u.from) // the routers pass on only requests for the app
+	case matches(`ALLOWED_HOSTS$`, name): // the routers pass on only requests for the app
+		l.set(name, cmp.Or(when(strings.HasPrefix(example, "["), `["*"]`), "*"), u.from)
 	case matches(`(?:^|_)(?:DB|DATABASE)_(?:DIALECT|TYPE|DRIVER)$`, name) && l.database() != nil && u.read &&
 		(example == "" && u.bare || isSQL(example) && !l.databaseIs(family(example))):
 		l.set(name, family(l.database().Type), u.from)
@@ -193,8 +196,7 @@ func (l *detector) fill(name string, u *use) bool {
 		l.set(name, ownURL, u.from)
 	case matches(`^(?:(?:APP|SERVER|HTTP|LISTEN|BIND)_)?HOST$`, name):
 		return l.fillHost(name, example, u.from)
-	case matches(`(?:^|_)(?:DATA|STORAGE)_(?:DIR|DIRECTORY|FOLDER)$`, name) && u.read &&
-		l.own == nil && l.which(path.Join(cmp.Or(example, "data"), "[^.]*")) == "":
+	case l.isDataDir(name, u):
 		l.keep("data", dataDir, "the data of the app", u.from)
 		l.set(name, dataDir, u.from)
 	case matches(portVariable, name): // finishVariables knows the port
