@@ -26,7 +26,9 @@ const (
 )
 
 // tokenRule is the form of methods and of the names of headers (RFC 9110 §5.6.2).
-var tokenRule = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$")
+var tokenRule = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
+
+func isToken(s string) bool { return len(s) <= 100 && tokenRule.MatchString(s) }
 
 // framing are the headers that describe a connection or the bytes of a body. Only their sender knows their values.
 var framing = []string{"Connection", "Content-Encoding", "Content-Length", "Content-Range", "Expect", "Host",
@@ -40,7 +42,7 @@ func (l *loader) responseHeaders(spec *api.ServiceSpec, n *tree.Node) (headers [
 	for _, f := range n.Entries() {
 		h := api.Header{Name: textproto.CanonicalMIMEHeaderKey(f.Name), Value: strings.TrimSpace(f.Value.String(""))}
 		switch {
-		case !tokenRule.MatchString(h.Name):
+		case !isToken(h.Name):
 			l.Problem(f.Value, "service %s: %s is not the name of a header", spec.Name, tree.Quote(f.Name)).
 				Hint("write one such as X-Frame-Options")
 		case slices.Contains(framing, h.Name):
@@ -142,7 +144,7 @@ func (l *loader) tokens(spec *api.ServiceSpec, n *tree.Node, normal func(string)
 		return nil
 	}
 	for _, item := range n.Elements() {
-		if !tokenRule.MatchString(item.String("")) {
+		if !isToken(item.String("")) {
 			l.Problem(item, "service %s: %s in %s is not one name", spec.Name, tree.Quote(item.Source), n.Path).
 				Hint("write a list, such as [A, B]")
 		}

@@ -19,7 +19,7 @@ var loginKeys = map[string][]string{
 }
 
 // loginName matches the names of users and databases that need no escape in the entrypoints of images.
-var loginName = regexp.MustCompile(`^\w[\w.-]{0,62}$`)
+var loginName = regexp.MustCompile(`^\w[\w.-]*$`)
 
 // serverDatabases belong to the servers. Backups leave them out.
 var serverDatabases = []string{"template0", "template1", "mysql", "sys", "information_schema", "performance_schema"}
@@ -94,7 +94,7 @@ func (l *loader) readLogin(r *Resource, b resourceTemplate) (login api.DatabaseL
 		case !slices.Contains(loginKeys[b.scheme], f.Name):
 			l.Problem(n, "resource %s: the login of a %s has no %s", called, r.Type, f.Name).Hint("remove it")
 		case isName && n.Text == "", f.Name == "user" && n.Text == b.user, f.Name == "database" && n.Text == b.name:
-		case isName && !loginName.MatchString(n.Text):
+		case isName && (!loginName.MatchString(n.Text) || len(n.Text) > 63):
 			l.Problem(n, "%s must be a name of at most 63 letters, digits, _, . and -%s", n.Path, tree.Got(n))
 		case f.Name == "database" && slices.Contains(serverDatabases, n.Text):
 			l.Problem(n, "resource %s: that database belongs to the server, and backups leave it out", called).

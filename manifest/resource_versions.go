@@ -43,10 +43,11 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 	return ""
 }
 
-// imageName and imageTag match what an upgrade may name.
+// imageName and imageTag match what an upgrade may name. They have no lengths, which would take milliseconds to
+// compile at the start of each command.
 var (
-	imageName = regexp.MustCompile(`^[a-z0-9][\w.:/@-]{0,254}$`)
-	imageTag  = regexp.MustCompile(`^\w[\w.-]{0,127}$`)
+	imageName = regexp.MustCompile(`^[a-z0-9][\w.:/@-]*$`)
+	imageTag  = regexp.MustCompile(`^\w[\w.-]*$`)
 )
 
 // UpgradedImage returns the image that a resource is upgraded to: another one, or its own with a version as the tag.
@@ -55,12 +56,12 @@ func UpgradedImage(spec *api.ServiceSpec, version, image string) (string, error)
 	switch {
 	case (version == "") == (image == ""):
 		return "", api.Errorf(api.CodeInvalid, "an upgrade of %s needs either a version or an image", name)
-	case version != "" && !imageTag.MatchString(version):
+	case version != "" && !imageTag.MatchString(version) || len(version) > 128:
 		return "", api.Errorf(api.CodeInvalid, "version %.80q is not the tag of an image, such as 18", version)
 	case version != "":
 		image, _, _ = strings.Cut(spec.Image, "@")
 		image = strings.TrimSuffix(image, ":"+tag(image)) + ":" + version
-	case !imageName.MatchString(image):
+	case !imageName.MatchString(image) || len(image) > 255:
 		return "", api.Errorf(api.CodeInvalid, "%.80q is not the name of an image, such as postgres:18", image)
 	}
 	next := *spec
