@@ -10,9 +10,10 @@ import (
 
 func (f *fakeRack) ListGit(context.Context, *pb.AppRequest) (*pb.Documents, error) {
 	const commit = "3f786850e387550fdab836ed7e6dc881de23001b"
+	branch := "main" + sick(f, `"'><script>alert(1)</script>`) // git allows this, but no spaces or escape codes
 	return pb.Docs([]api.GitInfo{{
 		GitConnection: api.GitConnection{App: "shop", Previews: &api.PreviewSettings{Max: 5}, Problem: sick(f, hostile),
-			GitSettings: api.GitSettings{Host: "gitea", Repository: "acme/shop", Branch: "main" + sick(f, hostile)}},
+			GitSettings: api.GitSettings{Host: "gitea", Repository: "acme/shop", Branch: branch}},
 		URL: "https://git.example.com/acme/shop",
 		Runs: []api.GitRun{{Target: "shop", Commit: commit, Title: "Fix " + sick(f, hostile), Author: "gitea:ann",
 			Status: api.RunLive, Deployment: "D12", Created: f.ago(time.Hour)}},
