@@ -1,8 +1,6 @@
 package detect
 
-import (
-	"strings"
-)
+import "strings"
 
 // endedDebian matches images with Debian 11 or before, by their tag or by the last one that their language had. The
 // mirrors no longer have the security updates that these list, so apt fails.

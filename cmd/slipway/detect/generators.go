@@ -1,8 +1,6 @@
 package detect
 
-import (
-	"path"
-)
+import "path"
 
 // generator builds a static site, and needs no settings of ours for that.
 type generator struct {

@@ -1,8 +1,6 @@
 package detect
 
-import (
-	"strings"
-)
+import "strings"
 
 // addons are the databases and caches of Heroku and Scalingo.
 var addons = map[string]string{
