@@ -53,7 +53,8 @@ func TestProposals(t *testing.T) {
 }
 
 // line matches what an app needs or answers: "ENV NAME=VALUE", or "GET PATH TEXT", where the text can be a status.
-var line = regexp.MustCompile(`(?m)^(ENV|GET) (\S+) ?(.*)$`)
+// "SET NAME=VALUE" between two requests deploys a new release, so that only what is in volumes and databases stays.
+var line = regexp.MustCompile(`(?m)^(ENV|GET|SET) (\S+) ?(.*)$`)
 
 // generator matches a command that writes an app, before the files of the archive are added.
 var generator = regexp.MustCompile(`(?m)^RUN (.*)$`)
@@ -107,7 +108,10 @@ func try(r *rig.Test, name string, app *txtar.Archive) {
 	r.T.Logf("%s is live after %.0f s", name, time.Since(began).Seconds())
 	asked := 0
 	for _, l := range lines {
-		if l[1] == "GET" {
+		switch l[1] {
+		case "SET":
+			r.Must("env", "set", l[2], "--promote", "-a", name)
+		case "GET":
 			asked++
 			if status, text := get(r, name, l[2]); !strings.Contains(text, l[3]) && status != l[3] {
 				r.T.Errorf("GET %s answers %s, without %q:\n%s", l[2], status, l[3], text)

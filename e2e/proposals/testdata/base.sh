@@ -10,7 +10,7 @@ packages="base-files bash dash coreutils grep sed mawk findutils tar gzip libc-b
 	ruby-bundler rails ruby-sinatra puma ruby-sqlite3 ruby-pg ruby-sidekiq
 	apache2 libapache2-mod-php php-cli php-sqlite3 composer
 	default-jdk-headless maven libmaven-jar-plugin-java libmaven-resources-plugin-java libmaven-compiler-plugin-java
-	libsurefire-java python3-whitenoise python3-flask-sqlalchemy hugo elixir cargo"
+	libsurefire-java python3-whitenoise python3-flask-sqlalchemy hugo elixir cargo sqlite3"
 # What these packages need only to be installed, or for pages that no app here has.
 unneeded='^(adduser|apt|dpkg|eslint|fonts-.*|gyp|handlebars|libicu-dev|libjs-.*|libnode.*|node-.*|nodejs|npm|rollup'
 unneeded="$unneeded|systemd|terser|usrmerge|webpack|yarnpkg|x11-common)\$"
