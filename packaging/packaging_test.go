@@ -36,6 +36,14 @@ func mustRun(t *testing.T, name string, args ...string) string {
 	return out
 }
 
+// makeDeb makes a package of the programs in bin, and returns its path. That is the last line of the script: on a new
+// machine, Go first names the modules that it downloads.
+func makeDeb(t *testing.T, version, bin, out string) string {
+	t.Helper()
+	said := strings.TrimSpace(mustRun(t, "scripts/deb.sh", version, bin, out))
+	return said[strings.LastIndex(said, "\n")+1:]
+}
+
 func needs(t *testing.T, program, debian string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); errors.Is(err, exec.ErrNotFound) {
@@ -82,7 +90,7 @@ func TestVersions(t *testing.T) {
 	bin, out := fakeBinaries(t), t.TempDir()
 	var last string
 	for _, git := range []string{"d8354a0", "v0.3.0-rc1", "v0.3.0", "v0.3.0-5-gd8354a0", "v0.3.0-12-g1234567-dirty", "v0.3.1", "0.10"} {
-		path := strings.TrimSpace(mustRun(t, "scripts/deb.sh", git, bin, out))
+		path := makeDeb(t, git, bin, out)
 		version := strings.TrimSpace(mustRun(t, "dpkg-deb", "-f", path, "Version"))
 		if last != "" {
 			if _, err := command(t.Context(), "dpkg", "--compare-versions", last, "lt", version); err != nil {
@@ -249,7 +257,7 @@ func TestInstall(t *testing.T) {
 	bin, out := fakeBinaries(t), t.TempDir()
 	var debs []string
 	for _, version := range []string{"1.0", "1.1"} {
-		debs = append(debs, strings.TrimSpace(mustRun(t, "scripts/deb.sh", version, bin, out)))
+		debs = append(debs, makeDeb(t, version, bin, out))
 	}
 	m := &machine{t: t, root: t.TempDir()}
 	for _, dir := range []string{"var/lib/dpkg/info", "var/lib/dpkg/updates"} {
