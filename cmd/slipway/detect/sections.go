@@ -48,6 +48,7 @@ func (l *detector) fillSection(name, titles, resource string) bool {
 		`[ \t]*(?:[#;].*)?\n)+)`,
 		l.read(name)+"\n")
 	title, body, _ := strings.Cut(section, "\n")
+	start := "^" + strings.ReplaceAll(title, "[", `\[`) + `[[:space:]]*\$`
 	script, parts := "", ""
 	for _, k := range sectionKeys {
 		found := compiled(`(?mi)^[ \t]*("?(?:db_?)?(?:` + k[1] + `)"? *[:=]) *(.*?)(,?)(?: +#.*)?$`).FindStringSubmatch(body)
@@ -59,8 +60,9 @@ func (l *detector) fillSection(name, titles, resource string) bool {
 			value = `"` + value + `"`
 		}
 		key := `^\([[:space:]]*` + found[1] + `\)`
-		script += " \\\n  -e \"" + strings.ReplaceAll(fmt.Sprintf(`/^%s[[:space:]]*\$/,/%s/s|%[2]s.*|\1 %s|`,
-			strings.ReplaceAll(title, "[", `\[`), key, value+found[3]), `"`, `\"`) + `"`
+		// The first such key after the title, which may have the same name.
+		edit := fmt.Sprintf(`/%s/,/%s/{/%[1]s/!s|%[2]s.*|\1 %s|;}`, start, key, value+found[3])
+		script += " \\\n  -e \"" + strings.ReplaceAll(edit, `"`, `\"`) + `"`
 		parts += k[0]
 	}
 	if !matches(cmp.Or(when(resource == "REDIS", `^HOST.*PASS`), `^HOST.*USERPASSNAME`), parts) || l.isEmbedded(name) {

@@ -16,6 +16,9 @@ func TestSectionsAreFilledIn(t *testing.T) {
 		"config.yaml": {
 			`db:\n  host: localhost\n  port: 1\n  user: a # me\n  password: b\n  name: c\nmail:\n  password: b\n`,
 			`db:\n  host: "H"\n  port: 5\n  user: "U"\n  password: "P"\n  name: "N"\nmail:\n  password: b\n`},
+		"config.yml": {
+			`database:\n  host: localhost\n  user: a\n  password: b\n  database: c\n`,
+			`database:\n  host: "H"\n  user: "U"\n  password: "P"\n  database: "N"\n`},
 		"config.toml": {`url = "postgres://a:b@localhost:1/c?d=e"\n`, `url = "postgres://H/N"\n`},
 		"config.ini": {
 			`[web]\nHost = x\n[database]\nHost = 127.0.0.1:1\nUser = a\nPassword =\nName = c\n`,
