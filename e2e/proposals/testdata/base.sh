@@ -10,7 +10,8 @@ packages="base-files bash dash coreutils grep sed mawk findutils tar gzip libc-b
 	ruby-bundler rails ruby-sinatra puma ruby-sqlite3 ruby-pg ruby-sidekiq
 	apache2 libapache2-mod-php php-cli php-sqlite3 composer
 	default-jdk-headless maven libmaven-jar-plugin-java libmaven-resources-plugin-java libmaven-compiler-plugin-java
-	libsurefire-java python3-whitenoise python3-flask-sqlalchemy hugo elixir cargo sqlite3"
+	libsurefire-java python3-whitenoise python3-flask-sqlalchemy hugo elixir cargo sqlite3
+	libmaven-dependency-plugin-java python3-venv"
 # What these packages need only to be installed, or for pages that no app here has.
 unneeded='^(adduser|apt|dpkg|eslint|fonts-.*|gyp|handlebars|libicu-dev|libjs-.*|libnode.*|node-.*|nodejs|npm|rollup'
 unneeded="$unneeded|systemd|terser|usrmerge|webpack|yarnpkg|x11-common)\$"
@@ -95,9 +96,8 @@ if [ "${2-}" = all ]; then
 
 	# Java, and Maven with the packages of the machine.
 	for program in java javac; do ln -sf "../lib/jvm/default-java/bin/$program" usr/bin/; done
-	ln -sf ../share/maven/bin/mvn usr/bin/mvn
-	echo '<settings><localRepository>/usr/share/maven-repo</localRepository><offline>true</offline></settings>' \
-		>etc/maven/settings.xml
+	printf '#!/bin/sh\nexec /usr/share/maven/bin/mvn --offline "$@"\n' >usr/local/bin/mvn
+	echo '<settings><localRepository>/usr/share/maven-repo</localRepository></settings>' >etc/maven/settings.xml
 fi
 find usr/local/bin -type f -exec chmod 755 {} +
 tar --sort=name --numeric-owner --owner=0 --group=0 -cf "$work/root.tar" .
