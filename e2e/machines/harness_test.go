@@ -171,6 +171,7 @@ func (l *lab) local(program string, args ...string) string {
 func (l *lab) deb(tree, version, bin string) (file string) {
 	l.t.Helper()
 	file = l.local(filepath.Join(tree, "scripts/deb.sh"), version, bin, l.path("release-"+version))
+	file = file[strings.LastIndex(file, "\n")+1:] // on a new machine, Go first names the modules that it downloads
 	l.local("sh", "-c", `cd "$0" && sha256sum slipway_* >SHA256SUMS`, filepath.Dir(file))
 	return file
 }
