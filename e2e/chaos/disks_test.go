@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"slipway/e2e/await"
 )
 
 // diskSize is the size of a machine's file system. Its image only takes the space that was written.
@@ -61,7 +63,20 @@ func shared(path string) (end func() error, err error) {
 	if err := run("mount", "--bind", path, path); err != nil {
 		return nil, err
 	}
-	return func() error { return run("umount", path) }, run("mount", "--make-shared", path)
+	return func() error { return unmount(path) }, run("mount", "--make-shared", path)
+}
+
+// unmount waits while the file system is busy. A program that another goroutine starts has all files that this process
+// had open, until it runs.
+func unmount(path string) (err error) {
+	await.Until(time.Minute, func() (string, bool) {
+		err = unix.Unmount(path, 0)
+		return "", !errors.Is(err, unix.EBUSY)
+	})
+	if err != nil {
+		return fmt.Errorf("unmount %s: %w", path, err)
+	}
+	return nil
 }
 
 func run(name string, args ...string) error {
@@ -88,7 +103,7 @@ func (d *disk) close() error {
 	if d.image == "" {
 		return nil
 	}
-	return run("umount", d.path)
+	return unmount(d.path)
 }
 
 // lose removes what was written but not synced, like a loss of power. No file on the disk may be open.
@@ -179,6 +194,11 @@ func TestDisksDoWhatTheySay(t *testing.T) {
 		}
 		return errors.Join(err, f.Close())
 	}
+	held, err := os.Open(d.path) // as by a program that starts
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(300*time.Millisecond, func() { held.Close() })
 	if err := errors.Join(put("synced", true), put("not", false), d.lose()); err != nil {
 		t.Fatal(err)
 	}
@@ -204,14 +224,16 @@ func TestDisksDoWhatTheySay(t *testing.T) {
 		t.Fatal(err)
 	}
 	var longest time.Duration
-	for i, began := 0, time.Now(); time.Since(began) < hold; i++ {
+	ended := make(chan error, 1)
+	go func() { ended <- end() }()
+	for len(ended) == 0 {
 		at := time.Now()
-		if err := put(fmt.Sprint("n", i), true); err != nil {
+		if err := put("more", true); err != nil {
 			t.Fatal(err)
 		}
 		longest = max(longest, time.Since(at))
 	}
-	if err := end(); err != nil || longest < hold/5 {
+	if err := <-ended; err != nil || longest < hold/5 {
 		t.Errorf("nobody waited for more than %s: %v", longest, err)
 	}
 }
