@@ -109,7 +109,7 @@ func (r *lan) visit(addrs ...string) *load {
 		}
 		l.done.Go(func() {
 			defer tr.CloseIdleConnections()
-			l.client(ctx, addr, c, shopURL)
+			l.client(ctx, addr, c, shopURL, pauseLeast)
 		})
 	}
 	r.T.Cleanup(l.end)

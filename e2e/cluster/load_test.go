@@ -42,18 +42,25 @@ func (f failure) String() string {
 	return fmt.Sprintf("%s by %s after %s: %s", f.began.Format("15:04:05.000"), f.router, f.took.Round(time.Millisecond), f.err)
 }
 
+// Clients pause between requests, because the machine has other things to do. rateMax is per second, for all together.
+const (
+	pauseLeast = 80 * time.Millisecond
+	rateMax    = 250
+)
+
 // loaded starts clients of an app, spread over the routers of the nodes. The first few of them speak
 // HTTP/2.
 func (r *rack) loaded(app string, clients, http2 int) *load {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &load{t: r.T, stop: cancel, slowest: map[string]time.Duration{}, excused: map[string]time.Time{}}
+	pause := max(pauseLeast, time.Duration(clients)*time.Second/rateMax)
 	for i := range clients {
 		node := r.Nodes()[i%len(r.Nodes())]
 		c := rig.HTTP(node.Host.Addr().String())
 		c.Transport.(*http.Transport).ForceAttemptHTTP2 = i < http2
 		l.done.Go(func() {
 			defer c.CloseIdleConnections()
-			l.client(ctx, node.Name(), c, "https://"+app+"."+rig.Domain+"/")
+			l.client(ctx, node.Name(), c, "https://"+app+"."+rig.Domain+"/", pause)
 		})
 	}
 	r.T.Cleanup(l.end)
@@ -61,7 +68,7 @@ func (r *rack) loaded(app string, clients, http2 int) *load {
 }
 
 // client asks again and again over one connection.
-func (l *load) client(ctx context.Context, router string, c *http.Client, url string) {
+func (l *load) client(ctx context.Context, router string, c *http.Client, url string, pause time.Duration) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := get(ctx, c, url)
@@ -77,7 +84,7 @@ func (l *load) client(ctx context.Context, router string, c *http.Client, url st
 		l.mu.Unlock()
 		select {
 		case <-ctx.Done():
-		case <-time.After(80 * time.Millisecond): // the machine has other things to do
+		case <-time.After(pause):
 		}
 	}
 }

@@ -94,6 +94,9 @@ func (s *state) makeCgroup(i int) ([]controlGroup, error) {
 				return nil, fmt.Errorf("hosts: control group %s: %w", dir, err)
 			}
 		}
+		if err := weigh(h, rig, len(s.Hosts)); err != nil {
+			return nil, fmt.Errorf("hosts: control group %s: %w", rig, err)
+		}
 		if h.v2 {
 			if err := delegate(rig); err != nil {
 				return nil, err
@@ -102,6 +105,20 @@ func (s *state) makeCgroup(i int) ([]controlGroup, error) {
 		out = append(out, controlGroup{dir: host, v2: h.v2})
 	}
 	return out, nil
+}
+
+// weigh gives a rig the default CPU weight once for each host. Without that, all hosts together get as much of a busy
+// machine as one daemon beside them, and an agent needs so long to restart that its node counts as down.
+func weigh(h hierarchy, rig string, hosts int) error {
+	file, weight := "cpu.shares", 1024*hosts
+	if h.v2 {
+		file, weight = "cpu.weight", min(100*hosts, 10000)
+	}
+	file = filepath.Join(rig, file)
+	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) { // another hierarchy has the controller
+		return nil
+	}
+	return os.WriteFile(file, fmt.Append(nil, weight), 0o644)
 }
 
 // inheritCPUs copies the CPUs and memory nodes of the parent to a new cpuset group of version 1. Without them, no
