@@ -32,7 +32,7 @@ func TestReleasedData(t *testing.T) {
 	for _, resource := range []string{"database", "cache"} {
 		contains(t, "a backup of the release", d.Must("resources", "backup", resource, "-a", d.app), "proved")
 	}
-	backups, databases, all := d.backups(d.app), d.resources(), ids(d.live(d.app))
+	backups, databases, all := d.backups(d.app), d.resources(), d.lasting()
 
 	router, _, _ := strings.Cut(readFile(t, r.run("router.pid")), " ")
 	r.node.Stop()
@@ -55,7 +55,7 @@ func TestReleasedData(t *testing.T) {
 	d.Must("rack", "upgrade", "--finish")
 	withArchive{rack: r, app: d.app}.awaitWindows(1)
 	d.kept(databases, "the end of the upgrade")
-	if now := ids(d.live(d.app)); now != all {
+	if now := d.lasting(); now != all {
 		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", all, now)
 	}
 
@@ -75,6 +75,18 @@ func TestReleasedData(t *testing.T) {
 		said, code := d.Slipway("status")
 		return said, code == 0
 	})
+}
+
+// lasting tells which processes the service and the two databases have. It waits for the end of those in which backups
+// are proved: a command returns before they have stopped.
+func (d *data) lasting() (all string) {
+	d.T.Helper()
+	d.Await("end of the processes of backups", 30*time.Second, func() (string, bool) {
+		list := d.live(d.app)
+		all = ids(list)
+		return all, len(list) == 3
+	})
+	return all
 }
 
 // restoresAll destroys the data of both databases, and brings them back from backups.
