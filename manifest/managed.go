@@ -94,7 +94,7 @@ func (r *Resource) clientImage() string {
 	kind, _ := managed.KindOf(r.Managed, "")
 	b := resourceTemplates[kind.Plain]
 	switch {
-	case r.Managed == "" || b.tools.Console == "":
+	case r.Managed == "" || b.tools == nil:
 		return ""
 	case r.Image != "":
 		return r.Image

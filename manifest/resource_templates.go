@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"slipway/api"
@@ -35,14 +36,20 @@ type resourceTemplate struct {
 	// setting adds one of the option settings to the command; nil if the type has none.
 	setting func(command []string, name, value string) []string
 	memory  api.Bytes // default
-	tools   tools.Tools
+	// tools is nil if the type has none. Joining their scripts takes a millisecond, which few commands need.
+	tools func() Tools
 }
 
 // Tools are the shell commands for a type of resource.
 type Tools = tools.Tools
 
 // ToolsOf returns the tools of a type of resource.
-func ToolsOf(kind string) Tools { return resourceTemplates[kind].tools }
+func ToolsOf(kind string) Tools {
+	if of := resourceTemplates[kind].tools; of != nil {
+		return of()
+	}
+	return Tools{}
+}
 
 // resourceTemplates are the types that the rack runs.
 var resourceTemplates = map[string]resourceTemplate{
@@ -72,7 +79,7 @@ func postgres(image, version string) resourceTemplate {
 			return map[string]string{"POSTGRES_USER": "app", "POSTGRES_PASSWORD": password,
 				"POSTGRES_DB": "app", "PGDATA": postgresData}
 		},
-		tools: tools.Postgres(), setting: postgresSetting,
+		tools: sync.OnceValue(tools.Postgres), setting: postgresSetting,
 	}
 }
 
@@ -89,7 +96,7 @@ func mysql(image, version, prefix string) resourceTemplate {
 		// Health checks open connections without logging in. By default the server blocks a host after a hundred of
 		// them.
 		command: func(string, int64) []string { return []string{"--max-connect-errors=4294967295"} },
-		tools:   tools.MySQL(prefix), setting: mysqlSetting,
+		tools:   sync.OnceValue(func() Tools { return tools.MySQL(prefix) }), setting: mysqlSetting,
 	}
 }
 
@@ -101,7 +108,7 @@ func redis(image, version, program string) resourceTemplate {
 		image: image, version: version, scheme: "redis", port: 6379, readsOldData: true, name: "0", memory: 128 * api.MiB,
 		data:  "/data",
 		env:   func(password string) map[string]string { return map[string]string{"REDISCLI_AUTH": password} },
-		tools: tools.Redis(program, client), setting: redisSetting,
+		tools: sync.OnceValue(func() Tools { return tools.Redis(program, client) }), setting: redisSetting,
 		command: func(password string, memory int64) []string {
 			return []string{program, "--appendonly", "yes", "--maxmemory", fmt.Sprintf("%dmb", max(1, memory*3/5)),
 				"--requirepass", password}
