@@ -152,10 +152,17 @@ func (c *converter) whyNoVolume(source string, p *hostPath, inVolume bool) strin
 		return "looks like one file, which a volume cannot be; if it is a directory, create it"
 	case real == "" && p.required:
 		return "does not exist, and create_host_path is false"
-	case !inVolume && !c.writtenBelow(source):
+	case !inVolume && !c.writtenBelow(source) && !c.amongVolumes(source, p):
 		return "is only read, so a volume would stay empty"
 	}
 	return ""
+}
+
+// amongVolumes reports whether a path is in a directory that the app has for its data: one without files, in which a
+// service writes. Then what would fill the path is an optional service, and not the user. /mnt and /srv are nobody's.
+func (c *converter) amongVolumes(source string, p *hostPath) bool {
+	dir, key := filepath.Dir(source), path.Dir(p.host)
+	return !ofSystem(key) && path.Dir(key) != "/" && c.writtenBelow(dir) && unlike(dir) == ""
 }
 
 func (c *converter) writtenBelow(dir string) bool {

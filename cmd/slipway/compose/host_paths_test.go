@@ -71,6 +71,16 @@ func TestServicesShareADirectoryOfTheHost(t *testing.T) {
 	contains(t, failure(t, mounting(t, "~/app:/app, ~/app/a.conf:/a.conf")), "~/app/a.conf is outside the source")
 }
 
+func TestADirectoryThatIsOnlyReadAmongTheDataOfAnApp(t *testing.T) {
+	newHome(t, "-- media/notes --\n")
+	d := deploy(t, mounting(t, "~/app/state:/state, ~/app/reports:/reports:ro"))
+	contains(t, d.Manifest, "app-reports:/reports:ro")
+	contains(t, strings.Join(d.Warnings, "\n"), "~/app/reports becomes the volume app-reports, which starts EMPTY")
+	for _, dir := range []string{"~", "~/media", "/no-such-disk"} {
+		contains(t, failure(t, mounting(t, dir+"/state:/state, "+dir+"/films:/films:ro")), "is only read")
+	}
+}
+
 // TestADirectoryOfTheHostStaysTheSameVolume for a user with another home or none, and when it gets files.
 func TestADirectoryOfTheHostStaysTheSameVolume(t *testing.T) {
 	newHome(t, "")
