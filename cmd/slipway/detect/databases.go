@@ -104,6 +104,12 @@ func (l *detector) need(kind, from string) {
 		return
 	case isSQL(kind):
 		r.Name = "database" // as most frameworks read DATABASE_URL, and REDIS_URL
+	case kind == "null": // as settings say that there is none
+		return
+	case !slices.Contains([]string{"redis", "memcached", "mongodb"}, r.Name):
+		l.outside = true
+		l.check("the app needs %s (%s), which the rack does not run: give it the address of one", kind, from)
+		return
 	}
 	if l.resource(r.Name) != nil {
 		return

@@ -5,7 +5,8 @@ import "strings"
 // endedDebian matches images with Debian 11 or before, by their tag or by the last one that their language had. The
 // mirrors no longer have the security updates that these list, so apt fails.
 const endedDebian = `bullseye|buster|stretch|jessie|(?:^|/)(?:debian:(?:[89]|1[01])|node:(?:[4-9]|1[0-7])|` +
-	`python:(?:2|3\.[0-6])|ruby:(?:2|3\.0|3\.1\.[0-3]|3\.2\.[01])|` +
+	`python:(?:2|3\.[0-6]|3\.[7-9]\.(?:\d|1[0-6])|3\.10\.(?:\d|1[01])|3\.11\.[0-3])|` +
+	`ruby:(?:2|3\.0|3\.1\.[0-3]|3\.2\.[01])|` +
 	`php:(?:[57]|8\.0)|golang:1\.(?:\d|1[0-8])|openjdk:(?:8|11))(?:[.-]|$)`
 
 // aptFails returns the image of a stage of a Dockerfile that installs packages of such a Debian, or "".

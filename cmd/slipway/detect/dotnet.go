@@ -157,6 +157,17 @@ func (d *dotnet) bundleStep() string {
 		" --output /out/efbundle\n")
 }
 
+// publish returns the command that builds the app. global.json may insist on a version that the image has left behind.
+// A newer SDK, or a new advisory about a package, brings warnings that the authors have never seen.
+func (d *dotnet) publish() string {
+	tools := d.which(".config/dotnet-tools.json", "dotnet-tools.json") != "" &&
+		matches(`<Exec [^>]*Command="dotnet `, d.code(d.project))
+	return when(d.has("global.json"), "rm global.json && ") +
+		when(tools, "dotnet tool restore && DOTNET_ROLL_FORWARD=Major ") +
+		"dotnet publish " + commandLine([]string{d.project}) + " --configuration Release --output /out" +
+		when(strings.EqualFold(d.property("TreatWarningsAsErrors"), "true"), " -p:TreatWarningsAsErrors=false")
+}
+
 func (d *dotnet) image() error {
 	version := d.version()
 	d.decide(".NET "+version, d.project)
@@ -173,7 +184,7 @@ func (d *dotnet) image() error {
 	d.Dockerfile = fmt.Sprintf(`FROM `+dotnetImages+`sdk:%s AS build
 WORKDIR /src
 %sCOPY . .
-RUN --mount=type=cache,target=/root/.nuget/packages %sdotnet publish %s --configuration Release --output /out
+RUN --mount=type=cache,target=/root/.nuget/packages %s
 %s
 FROM `+dotnetImages+`aspnet:%s
 WORKDIR /app
@@ -181,9 +192,7 @@ COPY --from=build --chown=1000 /out .
 %sENV ASPNETCORE_URLS=http://+:%d ASPNETCORE_FORWARDEDHEADERS_ENABLED=true HOME=/tmp
 USER 1000
 CMD %s
-`, sdk, node,
-		when(d.has("global.json"), "rm global.json && "), // it may insist on a version that the image has left behind
-		commandLine([]string{d.project}), d.bundleStep(), version,
+`, sdk, node, d.publish(), d.bundleStep(), version,
 		d.linkData(".cs")+"RUN chown 1000 .\n"+d.ownVolumes("1000"),
 		dotnetPort, list([]string{"dotnet", name + ".dll"}))
 	d.serve(d, dotnetPort)

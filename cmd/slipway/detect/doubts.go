@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -29,6 +30,7 @@ func (l *detector) checkSource() {
 	l.checkMail()
 	l.checkSessions()
 	l.checkNeighbours()
+	l.checkNetlify()
 	l.checkSetup()
 }
 
@@ -188,6 +190,14 @@ var neighbours = [][2]string{
 	{"a browser", `"puppeteer"|pyppeteer|chromedp|browsershot`}, {"ffmpeg", `fluent-ffmpeg|php-ffmpeg|streamio`},
 	{"the storage of Netlify", `@netlify/(?:blobs|neon)`},
 	{"wkhtmltopdf", `pdfkit[=>]|wicked_pdf|laravel-snappy`},
+}
+
+// checkNetlify names what works only there.
+func (l *detector) checkNetlify() {
+	name, _ := l.search(`/\.netlify/(?:images|identity|functions)`, scriptEndings...)
+	if name = cmp.Or(l.which("netlify/edge-functions"), name); name != "" {
+		l.check("%s needs Netlify: the rack runs none of its functions, and serves nothing below /.netlify/", name)
+	}
 }
 
 // checkNeighbours names the servers and programs that the app's packages need, and that it does not get.

@@ -51,12 +51,14 @@ func (e *elixir) needs() {
 	}
 	switch {
 	case e.database() == nil && !e.sqlite || !e.has("priv/repo/migrations"):
-	case e.has("rel/overlays/bin/migrate"):
+	case matches(`\S`, e.code("rel/overlays/bin/migrate")): // not only comments
 		e.migrate("sh bin/migrate", "rel/overlays/bin/migrate")
 	case e.own == nil:
 		e.migrate(fmt.Sprintf("%s eval 'Application.load(:%[1]s); for repo <- Application.fetch_env!(:%[1]s, :ecto_repos), do: "+
 			"{:ok, _, _} = Ecto.Migrator.with_repo(repo, &Ecto.Migrator.run(&1, :up, all: true))'", e.app),
 			"priv/repo/migrations")
+	case e.has("rel/overlays/bin/migrate"):
+		e.check("rel/overlays/bin/migrate has no command, so the database gets no tables unless the image makes them")
 	}
 }
 

@@ -165,6 +165,9 @@ func (p *php) version() string {
 	switch tried, by := p.tried("php"); {
 	case version == "" && p.composer == nil && strings.Contains(tried, ".") && !older(tried, "7.4"):
 		version, from = tried, by
+	case p.lock == nil && strings.Contains(allowed, "^8") && !older(tried, "8.1") && !older(tried, version) &&
+		strings.Contains(tried, "."): // a newer one deprecates what its packages do, and some apps take that for an error
+		version, from = tried, by
 	case version == "", p.lock == nil && matches(`(?:\^|>=) ?8|>= ?7`, allowed) && older(version, "8.4") &&
 		!older(p.composer.peek("require", "laravel/framework"), "11"):
 		version = "8.4"
