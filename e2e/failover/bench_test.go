@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"slipway/api"
+	"slipway/api/client"
 	"slipway/e2e/bench"
 )
 
@@ -41,9 +43,9 @@ func TestBench(t *testing.T) {
 		r.writes()
 		switches = append(switches, pause(r.intact(), began).Seconds())
 	}
-	client := r.writerOn(r.whole(3).Standbys[0].NodeName)
+	writer := r.writerOn(r.whole(3).Standbys[0].NodeName)
 	inRack := func(args string) string {
-		return r.Must("exec", client, "-a", app, "--", "sh", "-c", "pgbench "+args+` "$DATABASE_URL"`)
+		return r.Must("exec", writer, "-a", app, "--", "sh", "-c", "pgbench "+args+` "$DATABASE_URL"`)
 	}
 	byHand := newPeers(t).byHand()
 	inRack("-q -i -s 4")
@@ -64,11 +66,13 @@ func TestBench(t *testing.T) {
 
 // writerOn returns the process of the writer on a node.
 func (r *rack) writerOn(node string) string {
-	found := regexp.MustCompile(`(?m)^(p[a-z]+) +writer .* ` + node + `\b`).FindStringSubmatch(r.Must("ps", "-a", app))
-	if found == nil {
-		r.T.Fatalf("%s has no writer", node)
+	list, err := r.Processes(r.T.Context(), client.ProcessFilter{App: app, Service: "writer"})
+	r.check(err)
+	at := slices.IndexFunc(list, func(p api.ProcessInfo) bool { return p.Node == node })
+	if at < 0 {
+		r.T.Fatalf("%s has no writer: %+v", node, list)
 	}
-	return found[1]
+	return string(list[at].ID)
 }
 
 func tps(t *testing.T, out string) float64 {

@@ -17,7 +17,7 @@ import (
 	"slipway/e2e/bench"
 )
 
-// TestBenchConsole measures every page of the console on a rack with 1,000 apps on 1,000 nodes. The rows go to the file
+// TestBenchConsole measures the pages of the console on a rack with 1,000 apps on 1,000 nodes. The rows go to the file
 // in SLIPWAY_BENCH_CONSOLE.
 func TestBenchConsole(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_CONSOLE")
@@ -58,7 +58,8 @@ func TestBenchConsole(t *testing.T) {
 		"processor time of all servers, less what they use without pages, for /console/"+busiest.page)
 }
 
-// pages returns the address of each page in the console's matrix of rights.
+// pages returns the address of each page in the console's matrix of rights, but for that of one proposal: the app has
+// none.
 func (r *rack) pages(app api.AppName) (pages []string) {
 	matrix, err := os.ReadFile("../../server/console/testdata/rights.txt")
 	if err != nil {
@@ -77,7 +78,8 @@ func (r *rack) pages(app api.AppName) (pages []string) {
 		"{process}", string(update.Processes[0].ID), "deployments/{id}", "deployments/"+string(d.ID),
 		"releases/{id}", "releases/"+string(d.Release), "builds/{id}", "builds/"+string(update.Release.Build))
 	for line := range strings.Lines(string(matrix)) {
-		if words := strings.Fields(line); words[0] == "GET" && !strings.HasSuffix(words[1], "/download") {
+		words := strings.Fields(line)
+		if words[0] == "GET" && !strings.HasSuffix(words[1], "/download") && !strings.HasSuffix(words[1], "proposals/{id}") {
 			pages = append(pages, fill.Replace(words[1]))
 		}
 	}
