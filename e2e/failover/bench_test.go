@@ -37,9 +37,8 @@ func TestBench(t *testing.T) {
 		r.Launch()
 	}
 	for range benchSwitches {
-		r.whole(3)
-		began := time.Now()
-		r.Must("restart", "resource-database", "-a", app)
+		before, began := r.whole(3), time.Now()
+		r.restart(before)
 		r.writes()
 		switches = append(switches, pause(r.intact(), began).Seconds())
 	}

@@ -29,6 +29,17 @@ func (r *rack) mustDeploy(options string) string {
 	return out
 }
 
+// restart restarts the database. When the command ends, the primary must be on another node than before.
+func (r *rack) restart(before api.VolumeStatus) {
+	r.T.Helper()
+	r.Must("restart", "resource-database", "-a", app)
+	now, err := r.Resource(r.T.Context(), app, "database")
+	if err != nil || now.Status != "running" || now.Node == before.Current.NodeName {
+		r.T.Fatalf("after its restart the database is %s on %q, and was on %s: %v", now.Status, now.Node,
+			before.Current.NodeName, err)
+	}
+}
+
 // long skips a test that is not part of the short form.
 func long(t *testing.T) {
 	if t.Parallel(); !*all {
@@ -74,6 +85,7 @@ func TestADatabaseGainsStandbys(t *testing.T) {
 	r.mentions(r.Must("events", "--last", "300", "-a", app), "switch.done")
 	r.writes()
 	t.Logf("the switch has paused the writers for %s", pause(r.intact(), began))
+	r.restart(r.whole(3))
 	r.Await("no trouble", time.Minute, func() (string, bool) {
 		out, code := r.Slipway("status", "-a", app)
 		return out, code == 0

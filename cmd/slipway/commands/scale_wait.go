@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -55,7 +56,7 @@ func (s CLI) awaitConverged(
 func (s CLI) unconverged(
 	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
 ) (*api.ServiceInfo, error) {
-	services, err := rack.Services(ctx, app)
+	services, err := awaitedServices(ctx, rack, app, only)
 	if err != nil {
 		return nil, err
 	}
@@ -79,6 +80,30 @@ func (s CLI) unconverged(
 		}
 	}
 	return nil, nil
+}
+
+// awaitedServices returns the services of an app. The rack does not list those of resources, so if only is one of them,
+// it returns that.
+func awaitedServices(
+	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName,
+) ([]api.ServiceInfo, error) {
+	services, err := rack.Services(ctx, app)
+	if err != nil || only == "" || slices.ContainsFunc(services, func(v api.ServiceInfo) bool { return v.Name == only }) {
+		return services, err
+	}
+	resources, err := rack.Resources(ctx, app)
+	at := slices.IndexFunc(resources, func(r api.ResourceInfo) bool { return r.Service == only })
+	if at < 0 {
+		return nil, err
+	}
+	info := api.ServiceInfo{Name: only, Count: 1}
+	if resources[at].Copies == nil { // else it waits while a standby takes over, and that is no lack of room
+		info.Waiting = resources[at].Waiting
+	}
+	if resources[at].Process != "" {
+		info.Ready = 1
+	}
+	return []api.ServiceInfo{info}, nil
 }
 
 // copiesOf returns the live copies of a service, or of all services of the app if service is "".
