@@ -99,16 +99,14 @@ func (l *detector) need(kind, from string) {
 		l.sqlite = true
 		return
 	case kind == "sqlserver":
-		l.outside = true
-		l.check("the app needs SQL Server (%s), which the rack does not run: give it the address of one", from)
+		l.needOutside("SQL Server", from)
 		return
 	case isSQL(kind):
 		r.Name = "database" // as most frameworks read DATABASE_URL, and REDIS_URL
 	case kind == "null": // as settings say that there is none
 		return
 	case !slices.Contains([]string{"redis", "memcached", "mongodb"}, r.Name):
-		l.outside = true
-		l.check("the app needs %s (%s), which the rack does not run: give it the address of one", kind, from)
+		l.needOutside(kind, from)
 		return
 	}
 	if l.resource(r.Name) != nil {
@@ -122,6 +120,12 @@ func (l *detector) need(kind, from string) {
 	}
 	l.Resources = append(l.Resources, r)
 	l.decide(strings.TrimSpace(r.Type+" "+r.Version), from)
+}
+
+// needOutside names a database that the rack does not run.
+func (l *detector) needOutside(name, from string) {
+	l.outside = true
+	l.check("the app needs %s (%s), which the rack does not run: give it the address of one", name, from)
 }
 
 func (l *detector) resource(name string) *Resource {
