@@ -49,14 +49,11 @@ func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, erro
 	}()
 	response, err := lease.client.Solve(ctx, nil, options, status)
 	<-followed // Solve closes status
-	if err != nil {
-		// The error of a connection that broke has many forms, depending on which call notices it first.
-		if _, gone := lease.client.Info(ctx); ctx.Err() == nil && gone != nil && !engineLost(err) {
-			err = fmt.Errorf("%w; then: %w", err, gone)
-		}
-		lease.broken = ctx.Err() == nil && engineLost(err)
+	if lease.broken = err != nil && lease.lost(ctx); lease.broken {
+		return api.Image{}, api.Errorf(api.CodeUnavailable, "%s: the build engine ended; run the build again: %w", what, err)
 	}
-	if err == nil || ctx.Err() == nil && !lease.broken {
+	// On a full disk, the engine may fail to note that its copy of the context is half written.
+	if err == nil || ctx.Err() == nil && !isDiskFull(err) {
 		b.contexts.giveBack(contextName, key)
 	}
 	if err != nil {

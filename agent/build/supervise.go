@@ -159,6 +159,13 @@ type lease struct {
 	broken bool
 }
 
+// lost reports whether the engine no longer answers. It asks, because the error of a build does not tell: that
+// depends on which call notices the end first, and on whether Run has closed the connection by then.
+func (l *lease) lost(ctx context.Context) bool {
+	_, err := l.client.Info(ctx)
+	return err != nil && ctx.Err() == nil
+}
+
 // acquire is a request to Run for the engine.
 type acquire struct{ reply chan acquired }
 

@@ -74,8 +74,10 @@ func TestEditIsSeenAfterTheEngineDied(t *testing.T) {
 		}
 		return errors.New("the engine does not have the edit")
 	})
-	if <-ended == nil {
+	if err := <-ended; err == nil {
 		t.Skip("the build was over before the engine died")
+	} else if !strings.Contains(err.Error(), "the build engine ended") {
+		t.Errorf("the error does not name the cause: %v", err)
 	}
 	j, out = job(files)
 	files["Dockerfile"] += "RUN echo the image has $(cat /a)\n"
