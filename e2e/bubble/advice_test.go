@@ -21,6 +21,20 @@ import (
 // types runs a command line of the CLI, which has to succeed and to print some texts.
 func (r *rack) types(line string, texts ...string) {
 	r.t.Helper()
+	out, err := r.tries(line)
+	if err != nil {
+		r.t.Fatalf("%s: %v", line, err)
+	}
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			r.t.Errorf("%s does not print %q", line, text)
+		}
+	}
+}
+
+// tries runs a command line of the CLI, and returns what it has printed.
+func (r *rack) tries(line string) (string, error) {
+	r.t.Helper()
 	var out strings.Builder
 	s := cli.New(strings.NewReader(""), &out, &out, nil)
 	s.Rack = r.Client
@@ -33,14 +47,7 @@ func (r *rack) types(line string, texts ...string) {
 	defer cancel()
 	err := errors.Join(root.ExecuteContext(ctx), ctx.Err())
 	r.t.Logf("$ %s\n%s", line, &out)
-	if err != nil {
-		r.t.Fatalf("%s: %v", line, err)
-	}
-	for _, text := range texts {
-		if !strings.Contains(out.String(), text) {
-			r.t.Errorf("%s does not print %q", line, text)
-		}
-	}
+	return out.String(), err
 }
 
 // troublesUntil returns the list of troubles when a condition holds for it.

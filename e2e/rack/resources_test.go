@@ -63,9 +63,13 @@ func TestResourcesKeepTheirData(t *testing.T) {
 	}
 
 	var stopped []string
-	for _, name := range []string{"resource-database", "resource-cache"} {
-		stopped = append(stopped, string(r.copyOf(app, api.ServiceName(name)).ID))
-		r.Must("ps", "stop", stopped[len(stopped)-1], "-a", app)
+	for _, name := range []api.ServiceName{"resource-database", "resource-cache"} {
+		stopped = append(stopped, string(r.copyOf(app, name).ID))
+	}
+	r.Must("ps", "stop", stopped[1], "-a", app)
+	r.Must("restart", "resource-database", "-a", app)
+	if db, err := r.Resource(t.Context(), app, "database"); err != nil || db.Status != "running" || string(db.Process) == stopped[0] {
+		t.Errorf("after its restart the database is %s as process %q, and was %s: %v", db.Status, db.Process, stopped[0], err)
 	}
 	r.replacedAll(app, stopped)
 	if n := sql("SELECT count(*) FROM visits"); n != "1000" {

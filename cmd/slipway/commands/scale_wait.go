@@ -56,11 +56,12 @@ func (s CLI) awaitConverged(
 func (s CLI) unconverged(
 	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
 ) (*api.ServiceInfo, error) {
-	services, err := awaitedServices(ctx, rack, app, only)
+	// The processes come first. Otherwise an old copy that ends between the two calls counts as a new one that is ready.
+	processes, err := rack.Processes(ctx, client.ProcessFilter{App: app, Service: only})
 	if err != nil {
 		return nil, err
 	}
-	processes, err := rack.Processes(ctx, client.ProcessFilter{App: app, Service: only})
+	services, err := awaitedServices(ctx, rack, app, only)
 	if err != nil {
 		return nil, err
 	}
