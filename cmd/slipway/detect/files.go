@@ -155,7 +155,7 @@ func (d *directory) index() {
 				if !slices.Contains(skipped, e.Name()) {
 					dirs = append(dirs, name)
 				}
-			case !matches(`[._-](?:test|spec|min|d)\.\w+$|^(?:test_|tests?\.|conftest)`, e.Name()):
+			case !matches(`[._-](?:test|spec|min|d)\.\w+$|^(?:test_|tests?\.|conftest|(?:playwright|cypress)\.config\.)`, e.Name()):
 				d.names = append(d.names, name)
 			}
 		}

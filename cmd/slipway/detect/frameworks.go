@@ -28,7 +28,7 @@ const viteDev = "vite --host 0.0.0.0 --port PORT"
 // frameworkOf returns the framework of a package; nil if it has none. Some use others, so the order matters.
 func (n *node) frameworkOf(p packageJSON) *framework {
 	config := func(name string) string { return n.code(n.glob(p.in(name + ".config.*"))...) }
-	start := p.script("start")
+	start := p.resolve(p.script("start"))
 	own := matches(`^(?:\S+=\S+ |cross-env )*(?:node|nodemon|tsx|ts-node|bun) `,
 		start) // a server that the app has written
 	switch {

@@ -59,7 +59,7 @@ func openNode(l *detector) (stack, error) {
 
 // refuse returns why the app gets no files, or nil.
 func (n *node) refuse() error {
-	start := n.resolve(n.app.script("start"))
+	start := n.app.resolve(n.app.script("start"))
 	switch {
 	case n.app.uses("expo", "react-native", "electron") && n.framework == nil && !n.app.uses(servers...):
 		return n.notKnown("package.json is that of an app for phones or desktops, which no server runs")
@@ -100,7 +100,7 @@ func (n *node) base() string {
 		if p.uses("prisma") && !strings.Contains(p.script("postinstall"), "prisma generate") {
 			n.decide("prisma generate", "prisma in "+p.in("package.json"))
 			steps += n.buildStep(when(p.dir != n.app.dir, "cd /app/"+p.dir+" && PATH=node_modules/.bin:$PATH ") +
-				"prisma generate")
+				"prisma generate" + n.schemaFlag(p))
 		}
 	}
 	return steps

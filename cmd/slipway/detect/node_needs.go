@@ -29,7 +29,7 @@ func (n *node) needs() {
 		})
 	}
 	found := drivers(nodeDrivers, "package.json", uses)
-	if schema, kind := n.search(`datasource \w+ \{[^}]*provider\s*=\s*"(\w+)"`, ".prisma"); schema != "" {
+	if schema, kind := n.prismaSchema(); schema != "" {
 		found = slices.DeleteFunc(found, func(d driver) bool { return isSQL(d.kind) })
 		found = append(found, driver{family(kind), schema})
 	} else if name, _ := n.search(`["'](?:bun|node):sqlite["']`, scriptEndings...); name != "" {

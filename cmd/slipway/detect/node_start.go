@@ -27,7 +27,7 @@ func (n *node) findServer() error {
 	if n.server, n.from = n.webCommand(); n.server != "" {
 		return nil
 	}
-	if dev := n.resolve(n.app.script("dev")); matches(`^(?:bun|node|nodemon|tsx)\b.*\.[cm]?[jt]sx?$`, dev) {
+	if dev := n.app.resolve(n.app.script("dev")); matches(`^(?:bun|node|nodemon|tsx)\b.*\.[cm]?[jt]sx?$`, dev) {
 		n.server, n.from = n.production("dev"), "scripts.dev in package.json"
 		return nil
 	}
@@ -70,13 +70,13 @@ func (n *node) nxServer() string {
 }
 
 // resolve returns what a script runs, if it only calls another.
-func (n *node) resolve(script string) string {
+func (p packageJSON) resolve(script string) string {
 	for range 5 {
 		name := find(`^(?:npm run|(?:yarn|pnpm|bun)(?: run)?) ([\w:.-]+)$`, script)
-		if n.app.script(name) == "" || n.app.script("pre"+name) != "" {
+		if p.script(name) == "" || p.script("pre"+name) != "" {
 			break
 		}
-		script = n.app.script(name)
+		script = p.script(name)
 	}
 	return script
 }
@@ -84,7 +84,7 @@ func (n *node) resolve(script string) string {
 // production returns the command of a script: the program itself and not npm, which does not pass on SIGTERM, and
 // without what watches files.
 func (n *node) production(name string) string {
-	script := n.resolve(n.app.script(name))
+	script := n.app.resolve(n.app.script(name))
 	if matches(`\$npm_`, script) {
 		return n.installer.run(name)
 	}
@@ -118,7 +118,7 @@ func (n *node) development() string {
 	}
 	for _, name := range []string{"dev", "start:dev", "develop"} {
 		if script := n.app.script(name); script != "" {
-			dev = compiled(`\bnode (.*)--watch(?:-path=\S+)? `).ReplaceAllString(n.resolve(script), "node $1")
+			dev = compiled(`\bnode (.*)--watch(?:-path=\S+)? `).ReplaceAllString(n.app.resolve(script), "node $1")
 			n.decide(dev+" for development", "scripts."+name+" in package.json")
 			break
 		}

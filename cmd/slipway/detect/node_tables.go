@@ -36,9 +36,10 @@ func (n *node) migration(p packageJSON) (command, from string) {
 	}
 	switch {
 	case p.uses("prisma") && has("prisma/migrations", "*/prisma/migrations", "prisma/*/migrations"):
-		return "prisma migrate deploy", "the migrations of Prisma"
+		return "prisma migrate deploy" + n.schemaFlag(p), "the migrations of Prisma"
 	case p.uses("prisma") && n.mentions(`datasource`, ".prisma"): // it refuses a change that loses data
-		return "prisma db push" + when(older(p.version("prisma"), "7"), " --skip-generate"), "Prisma without migrations"
+		return "prisma db push" + when(older(p.version("prisma"), "7"), " --skip-generate") + n.schemaFlag(p),
+			"Prisma without migrations"
 	case p.uses("@prisma/client") && !p.uses("prisma") && len(n.parts) == 0 && !n.root.uses("prisma"):
 		n.check("the database starts empty, and the client of Prisma is not generated: add the package prisma, and run " +
 			"slipway init again")
@@ -68,6 +69,44 @@ func (n *node) migration(p packageJSON) (command, from string) {
 		return "payload migrate", "payload in package.json"
 	}
 	return "", ""
+}
+
+// prismaSchema returns the schema of Prisma and its kind of database. Of several, that is the one that Prisma takes,
+// or else the one that suits a rack best.
+func (n *node) prismaSchema() (schema, kind string) {
+	settings := n.code(n.glob(n.app.in("prisma.config.*"), n.app.in("package.json"))...)
+	taken, best := cmp.Or(find(`schema"?: .*?([\w.-]+\.prisma)`, settings), "schema.prisma"), -2
+	for name, text := range n.sources(".prisma") {
+		provider := find(`datasource \w+ \{[^}]*provider\s*=\s*"(\w+)"`, text)
+		if provider == "" {
+			continue
+		}
+		if path.Base(name) == taken {
+			return name, provider
+		}
+		if rank := slices.Index([]string{"mongodb", "sqlite", "mysql", "postgres"}, family(provider)); rank > best {
+			schema, kind, best = name, provider, rank
+		}
+	}
+	return schema, kind
+}
+
+// schemaFlag returns the option that names the schema of a package, if Prisma does not find it by itself.
+func (n *node) schemaFlag(p packageJSON) string {
+	schema, _ := n.prismaSchema()
+	if schema == "" || !below(schema, p.dir) || p.peek("prisma", "schema") != "" ||
+		n.which(p.in("schema.prisma"), p.in("prisma/schema.prisma"),
+			p.in("prisma.config.*"), p.in(".config/prisma.*")) != "" {
+		return ""
+	}
+	beside := n.glob(path.Dir(schema) + "/*.prisma")
+	if len(findAll(`(datasource) \w+ \{`, n.code(beside...))) > 1 {
+		n.check("Prisma has several schemas, and %s is used: for another one, copy it to %s and run slipway init again",
+			schema, p.in("prisma/schema.prisma"))
+	} else if len(beside) > 1 { // they are parts of one
+		schema = path.Dir(schema)
+	}
+	return " --schema " + commandLine([]string{strings.TrimPrefix(schema, p.dir+"/")})
 }
 
 // migrationScript returns the script of a package that runs its migrations, by its name or else by what it does.

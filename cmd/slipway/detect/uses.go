@@ -65,7 +65,7 @@ var variableReads = []string{
 // readUses notes the variables that the sources read. Settings for tests and developers do not count.
 func (l *detector) readUses(endings ...string) {
 	for name, text := range l.sources(endings...) {
-		if matches(`(?:^|[/.-])(?:test|testing|dev|development|local|seeds?|playwright\.config|cypress\.config)\.\w+$|`+
+		if matches(`(?:^|[/.-])(?:test|testing|dev|development|local|seeds?)\.\w+$|`+
 			`(?:^|/)(?:scripts?|docs|bin/[^/]*/)/|compose[\w.-]*\.ya?ml$|^config/deploy`, name) {
 			continue
 		}

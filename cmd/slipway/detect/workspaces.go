@@ -81,7 +81,7 @@ func (n *node) chooseMember() error {
 
 // followStart takes the package in a directory for the app, if the root only starts that one.
 func (n *node) followStart() {
-	start := n.resolve(n.root.script("start"))
+	start := n.app.resolve(n.root.script("start"))
 	dir := path.Clean(find(`^npm (?:run )?start --prefix[ =]([\w./-]+)$|^npm --prefix[ =]([\w./-]+) (?:run )?start$|`+
 		`^cd ([\w./-]+) *(?:&&|;) *(?:npm|yarn|pnpm|node) [\w ./]+$|^node (?:\./)?([\w-]+)/\S+$`, start))
 	p := packageJSON{n.loosely(path.Join(dir, "package.json")), dir}
@@ -152,7 +152,7 @@ func (n *node) buildScript(name string) (command string, moved []string) {
 		for step := range strings.SplitSeq(line, "&&") {
 			switch step = strings.TrimSpace(step); {
 			case step == "":
-			case matches(`migrate|migration:run|db[ :](?:push|seed)|drizzle-kit push`, n.resolve(step)):
+			case matches(`migrate|migration:run|db[ :](?:push|seed)|drizzle-kit push`, n.app.resolve(step)):
 				moved = append(moved, step)
 			default:
 				kept = append(kept, step)
