@@ -69,6 +69,9 @@ func (l *detector) findDockerfile() {
 		l.check("%s %s, so the app is built with %s: add to that what else it needs", file, why, Beside)
 		return
 	}
+	if why := l.outrun(); why != "" && !l.isPlain() {
+		l.check("%s %s: name a version of that tool", file, why)
+	}
 	l.decide("the image", file)
 	if dir := path.Dir(file); dir != "." && l.compose.file == "" {
 		name := l.which(dir+"/compose.y*ml", dir+"/docker-compose.y*ml")

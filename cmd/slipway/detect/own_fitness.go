@@ -30,6 +30,9 @@ func (l *detector) unfit() string {
 	if base := aptFails(l.code(d.file)); base != "" && l.installsUsual() {
 		return "installs packages on " + base + ", whose Debian has ended"
 	}
+	if why := l.outrun(); why != "" && l.isPlain() {
+		return why
+	}
 	if slices.ContainsFunc(l.platforms, func(e *elsewhere) bool { return e.docker && e.command("web") != "" }) {
 		return ""
 	}
@@ -73,6 +76,19 @@ func (l *detector) outgrown() string {
 		}
 		if c.language == "Go" && older(has, "1.13") && l.has("go.mod") && !l.has("vendor") {
 			return "has Go " + has + ", which does not know the proxy for modules"
+		}
+	}
+	return ""
+}
+
+// outrun returns which tool the app's own Dockerfile installs in its newest version with an old Go, or "". Tools follow
+// the releases of Go, and its images fetch no newer compiler.
+func (l *detector) outrun() string {
+	const recent = "1.25"
+	for _, stage := range compiled(`(?mi)^FROM `).Split(l.code(l.own.file), -1) {
+		version, tool := find(`^.*\bgolang:(\d+\.\d+)`, stage), find(`\bgo (?:install|run) (?:-\S+ )*(\S+@latest)`, stage)
+		if tool != "" && older(version, recent) && !strings.Contains(stage, "GOTOOLCHAIN") {
+			return "installs " + tool + " with Go " + version + ", which may be too old for it"
 		}
 	}
 	return ""
