@@ -29,6 +29,8 @@ func (l *detector) checkSource() {
 	l.checkPlaceholders()
 	l.checkMail()
 	l.checkSessions()
+	l.checkSecrets()
+	l.checkOrigins()
 	l.checkNeighbours()
 	l.checkNetlify()
 	l.checkSetup()
@@ -45,12 +47,14 @@ func inProduction(name string) bool {
 		`\.config\.\w+$|(?:^|/)(?:gulpfile|gruntfile|setup|fabfile|launchsettings|setupproxy|healthcheck)\.|\.\w*tests?/|compose|^[^/]*\.ya?ml$`, name)
 }
 
-// withoutDevelopment returns a source without the blocks in braces that only developers reach.
+// withoutDevelopment returns a source without the blocks that only developers reach.
 func withoutDevelopment(text string) string {
 	const (
 		condition = `if *\([\w.]*(?:\.IsDevelopment\(\)|(?i:env) *(?:===? *["']dev\w*|!==? *["']prod\w*)["'])\)\s*`
 		block     = `\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\}`
+		python    = `\nif (?i:not (?:is_)?prod(?:uction)?):.*(?:\n+[ \t].*)*`
 	)
+	text = compiled(python).ReplaceAllString(text, "")
 	return compiled(condition+block).ReplaceAllString(text, "")
 }
 
@@ -101,10 +105,49 @@ func (l *detector) checkLocalhost() {
 		if inProduction(name) && !replaced && !slices.Contains(l.relinked, name) {
 			look(name, text)
 		}
+		if at := browserHost(name, text); at != "" {
+			found = append(found, name+" has "+at)
+		}
 	}
 	if len(found) > 0 {
 		l.doubt("%s: neither visitors nor the app reach a server there, so change the address if it is used",
 			some(found))
+	}
+}
+
+// browserHost returns an address on localhost that a source gives to browsers without a scheme, or as the only server
+// in the description of its API; "" if it has none.
+func browserHost(name, text string) string {
+	const (
+		at      = `((?:` + local + `):\d+)`
+		called  = "(?:\\bio(?:\\.connect)?\\(\\s*[\"'`]|(?:fetch\\(|src=|action=|(?i:url)\\W{1,3})[\"'`]//)" + at
+		swagger = `\b[hH]ost["']?\s*[:=]\s*["']` + at + "|servers:\\s*\\[\\s*\\{\\s*url: *[\"'`](http://(?:" + local +
+			`)(?::\d+)?)(?:\$\{[^{}]*\}|[^{}])*\},?\s*\]`
+	)
+	if !strings.Contains(text, "localhost") && !strings.Contains(text, "127.0.0.1") {
+		return ""
+	}
+	return cmp.Or(when(inProduction(name), find(called, text)),
+		when(matches(`(?i)swagger|openapi`, name+text), find(swagger, withoutDevelopment(text))))
+}
+
+// checkOrigins names a source that lets only pages on localhost call the app. Pages that it serves itself need no CORS.
+func (l *detector) checkOrigins() {
+	const (
+		one  = `["']https?://(?:` + local + `)[:\d]*/?["']`
+		many = `\s*(?:` + one + `,?\s*)+`
+		only = `(?i:origins?(?:_whitelist)?)["']?(?:\(` + many + `[).]|(?: *(?:=>|[:=,(]))? *(?:` + one +
+			`(?:,?\s*[;)}]|,?\n|, *\w+ *[:=])|(?:\[\]string\{|List\.of\(|Arrays\.asList\(|[\[({])` + many + `[\])}]))`
+		// more matches a source that adds other origins, or serves the pages.
+		more = `(?i)origins?(?:\.(?:push|append|extend)\(| \+=)|allowed_origin\((?:[&\w]|"https)|MapFallbackTo`
+	)
+	for name, text := range l.sources(programEndings...) {
+		if len(l.built) == 0 && (strings.Contains(text, "//localhost") || strings.Contains(text, "//127.")) &&
+			inProduction(name) && matches(`(?i)cors|CrossOrigin|Allow-Origin`, text) && !matches(more, text) &&
+			matches(only, strings.ReplaceAll(withoutDevelopment(text), "TRUSTED_ORIGINS", "")) {
+			l.doubt("%s allows only localhost for CORS: if pages at another address call the app, add that address", name)
+			return
+		}
 	}
 }
 

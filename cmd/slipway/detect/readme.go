@@ -11,16 +11,28 @@ func (l *detector) readme() (name, text string) {
 	return name, strings.ReplaceAll(l.read(name), "\\\n", " ")
 }
 
-// readmeVariables learns of credentials that only the README names, and takes its numbers and times as examples.
+// readmeVariables learns of credentials that only the README names or other documents export, and takes the numbers
+// and times of the README as examples.
 func (l *detector) readmeVariables() {
+	const key = `[A-Z][A-Z0-9_]*_(?:KEY|SECRET|TOKEN)`
 	from, text := l.readme()
 	for name, value := range assignments(text) {
 		switch u := l.uses[name]; {
-		case u == nil && matches(`^[A-Z][A-Z0-9_]*_(?:KEY|SECRET|TOKEN)$`, name) && !l.pages:
+		case u == nil && matches(`^`+key+`$`, name) && !l.pages:
 			l.about(name, from).listed = true
 		case u != nil && u.bare && u.example == "" && matches(`^(?:\d{1,9}[smhd]?)$`, value) &&
 			matches(`EXPIR|TTL|LIFETIME|ROUNDS|SIZE|MAX|LIMIT`, name):
 			u.example = value
+		}
+	}
+	for _, from := range l.glob("*.md", "doc/*.md", "docs/*.md") {
+		if l.pages || matches(`(?i)change|history|contribut|releas|test|develop`, from) {
+			continue
+		}
+		for _, name := range findAll(`(?m)^[\s$]*export (`+key+`)=`, l.read(from)) {
+			if !l.reads(name) {
+				l.about(name, from).listed = true
+			}
 		}
 	}
 }
