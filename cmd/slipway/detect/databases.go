@@ -184,16 +184,7 @@ func (l *detector) checkDatabase() {
 		l.check("no file reads the address of the database from a variable: make the app use DATABASE_URL, or "+
 			"DATABASE_HOST, _PORT, _USER, _PASS and _NAME%s", l.connectsIn())
 	}
-	const wantsTLS = `sslmode=require|ssl_require=True|\bssl: *(?:true|["']require|\{\s*(?:require|rejectUn))|useSSL=true`
-	if name, _ := l.search(wantsTLS, codeEndings...); name != "" && !l.ownSettings &&
-		!strings.HasPrefix(name, "config/deploy") {
-		l.check("%s asks the database for TLS, which those in a rack do not have: remove that", name)
-	}
-	for _, name := range l.settingsFiles() {
-		if l.atStart != "" && matches(`(?i)ssl\w*"? *[:=] *"?(?:true|require)`, l.code(name)) {
-			l.check("%s asks for TLS, which the databases in a rack do not have: remove that", name)
-		}
-	}
+	l.checkTLS()
 	l.checkTables()
 }
 

@@ -48,6 +48,7 @@ func (e *elixir) needs() {
 		e.set("PHX_SERVER", "true", "Phoenix")
 		e.set("PHX_HOST", ownHost, "Phoenix")
 		e.generate("SECRET_KEY_BASE", 64, "Phoenix")
+		e.checkHost()
 	}
 	switch {
 	case e.database() == nil && !e.sqlite || !e.has("priv/repo/migrations"):
@@ -59,6 +60,20 @@ func (e *elixir) needs() {
 			"priv/repo/migrations")
 	case e.has("rel/overlays/bin/migrate"):
 		e.check("rel/overlays/bin/migrate has no command, so the database gets no tables unless the image makes them")
+	}
+}
+
+// checkHost warns of a fixed host: Phoenix refuses the sockets of pages from any other.
+func (e *elixir) checkHost() {
+	for _, name := range e.glob("config/runtime.exs", "config/prod.exs") {
+		settings := e.code(name)
+		if matches(`check_origin: (?:false|:conn)|\burl: \[[^\]"]*host: \w`, settings) {
+			return
+		}
+		if host := find(`\burl: \[[^\]]*host: "([^"]*\.\w+)"`, settings); host != "" {
+			e.doubt(`%s has the host %s, so pages elsewhere get no sockets: use System.get_env("PHX_HOST")`, name, host)
+			return
+		}
 	}
 }
 

@@ -112,6 +112,7 @@ func (n *node) image() error {
 		port, _ := n.port()
 		n.relink(port)
 	}
+	n.patchTLS()
 	base := n.base()
 	if n.pages {
 		n.pagesImage(base)

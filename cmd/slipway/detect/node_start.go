@@ -123,8 +123,11 @@ func (n *node) development() string {
 			break
 		}
 	}
-	if build := cmp.Or(when(n.app.script("build") != "", n.installer.run("build")), n.compile); dev == n.server &&
-		build != "" {
+	build := n.compile
+	if n.app.script("build") != "" {
+		build, _ = n.buildScript("build")
+	}
+	if dev == n.server && build != "" {
 		dev = build + " && " + dev
 	}
 	if n.framework == nil && !matches(`nodemon|watch|--hot|--hmr|ts-node-dev|tsnd|node-dev|vite|develop`, dev) {

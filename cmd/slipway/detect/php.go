@@ -210,7 +210,7 @@ RUN a2enmod rewrite headers
 // build returns the steps that install the packages and build the pages. Tools for these call PHP, so Node runs here.
 func (p *php) build() string {
 	if p.composer == nil {
-		return "COPY . .\n" + p.linkData(".php") + when(p.sqlite, "RUN chown -R www-data .\n") + p.ownVolumes("www-data")
+		return "COPY . .\n" + p.linkData(".php") + p.writableDirs()
 	}
 	p.ignore = append(p.ignore, "vendor")
 	symfony := p.has("symfony.lock") || p.requires("symfony/framework-bundle")
@@ -245,13 +245,33 @@ func (p *php) build() string {
 			cmp.Or(when(p.has(p.symfonySQLite()), "cp "+p.symfonySQLite()), "touch")+" "+dataDir+"/app.db\n") +
 			p.ownVolumes("www-data")
 	}
-	dirs := strings.Join(p.glob("var", "tmp", "temp", "log", "logs", "cache", "data/cache", "storage", "runtime",
-		"writable", "web/assets"), " ")
-	if p.requires("cakephp/cakephp") && !p.has("logs") { // its installer makes it
-		dirs += " logs"
+	return steps + p.linkData(".php") + when(p.requires("vlucas/phpdotenv"), "RUN touch .env\n") + // it insists on one
+		p.writableDirs()
+}
+
+// writableDirs returns the steps that let Apache write where an app does: in directories with the usual names, and in
+// those whose content git ignores.
+func (p *php) writableDirs() string {
+	dirs := p.glob("var", "tmp", "temp", "log", "logs", "cache", "data/cache", "storage", "runtime", "writable",
+		"web/assets")
+	for _, dir := range findAll(`(?m)^/(\w[\w/-]*)/\*$`, p.read(".gitignore")) {
+		if p.has(path.Dir(dir)) && !matches(`vendor|node_modules|test|build`, dir) {
+			dirs = append(dirs, dir)
+		}
 	}
-	steps += p.linkData(".php") + when(p.requires("vlucas/phpdotenv"), "RUN touch .env\n") // it insists on one
-	return steps + when(dirs != "", "RUN chown -R www-data "+dirs+"\n") + p.ownVolumes("www-data")
+	for _, name := range p.glob("*/.gitignore", "*/*/.gitignore") {
+		if matches(`(?m)^\*$`, p.read(name)) && !matches(`^\.|vendor|node_modules|test`, name) {
+			dirs = append(dirs, path.Dir(name))
+		}
+	}
+	if p.requires("cakephp/cakephp") { // its installer makes it
+		dirs = append(dirs, "logs")
+	}
+	if p.composer == nil && p.sqlite {
+		return "RUN chown -R www-data .\n" + p.ownVolumes("www-data")
+	}
+	slices.Sort(dirs)
+	return giveTo("www-data", slices.Compact(dirs)) + p.ownVolumes("www-data")
 }
 
 // afterInstall returns the step that runs the app's script for an installation. Without a lock file, Composer runs only

@@ -145,6 +145,8 @@ type detector struct {
 	patch string
 	// relinked are the pages in which that copy calls the app by its own address.
 	relinked []string
+	// plain are the sources whose copy does without TLS to the database.
+	plain []string
 	// atStart has the commands that each process of our image runs first.
 	atStart string
 	// unbaked are sources whose variables SvelteKit would put into the image.

@@ -180,6 +180,11 @@ func (l *detector) ownVolumes(user string) string {
 	for _, v := range l.web.Volumes {
 		dirs = append(dirs, mountPath(v))
 	}
+	return giveTo(user, dirs)
+}
+
+// giveTo returns the step that lets a user write to some directories.
+func giveTo(user string, dirs []string) string {
 	all := commandLine(dirs)
 	return when(all != "", "RUN mkdir -p "+all+" && chown -R "+user+" "+all+"\n")
 }

@@ -122,8 +122,9 @@ func (n *node) build() string {
 		script = cmp.Or(script, when(n.app.script(name) != "", name))
 	}
 	if n.app.script(script) != "" {
-		steps, _ := n.buildScript(script)
-		commands = append(commands, steps)
+		if steps, _ := n.buildScript(script); steps != "" {
+			commands = append(commands, steps)
+		}
 	} else if n.framework != nil && n.framework.build != "" {
 		commands = append(commands, n.framework.build)
 	} else if n.compile != "" || matches(`^node (?:\./)?(?:dist|build)/`, n.server) && n.has(n.app.in("tsconfig.json")) {
@@ -141,9 +142,10 @@ func (n *node) build() string {
 }
 
 // buildScript returns the command that runs a script in the build. That has no database, so the steps that change one
-// are moved out of it.
+// are moved out of it, and those that empty one are dropped.
 func (n *node) buildScript(name string) (command string, moved []string) {
 	var kept []string
+	whole := true
 	for _, script := range []string{"pre" + name, name, "post" + name} {
 		line := n.app.script(script)
 		if names := find(`^(?:run-s|npm-run-all) ([\w: -]+)$`, line); names != "" && !strings.Contains(line, " -") {
@@ -152,14 +154,19 @@ func (n *node) buildScript(name string) (command string, moved []string) {
 		for step := range strings.SplitSeq(line, "&&") {
 			switch step = strings.TrimSpace(step); {
 			case step == "":
-			case matches(`migrate|migration:run|db[ :](?:push|seed)|drizzle-kit push`, n.app.resolve(step)):
+			case matches(`(?:migrate|db)[ :](?:reset|fresh)|--force-reset`, n.app.resolve(step)):
+				n.decide("no "+step, "it empties the database")
+				whole = false
+			case matches(`migrate|migration:run|db[ :](?:push|seed)|drizzle-kit push`, n.app.resolve(step)) &&
+				!matches(`\bbuild\b`, n.app.resolve(step)):
+				whole = false
 				moved = append(moved, step)
 			default:
 				kept = append(kept, step)
 			}
 		}
 	}
-	if len(moved) == 0 || len(kept) == 0 {
+	if whole {
 		return n.installer.run(name), nil
 	}
 	return strings.Join(kept, " && "), moved

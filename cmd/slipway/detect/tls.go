@@ -1,0 +1,59 @@
+package detect
+
+import (
+	"slices"
+	"strings"
+)
+
+// Many sources ask their database for TLS, as hosted ones want that. Those of a rack have none.
+
+// tlsOption matches the option for it. The groups are its name, and the start of its value.
+const tlsOption = `(\bssl["']?\]? *(?::|=>?) *)` +
+	`(true\b|["'](?:require|verify)|\{\s*["']?(?:require|rejectUn|sslmode|ca\b)|` +
+	`[\w.]*(?:(?i:prod)\w*|_URL) *(?:\?[^.?]|&&)|[\w.]+ *===? *["']prod)`
+
+// patchTLS lets the image's copy of JavaScript do without TLS while PGSSLMODE says so. A database outside the rack
+// then needs only another value.
+func (n *node) patchTLS() {
+	if !n.databaseIs("postgres") {
+		return
+	}
+	for name, text := range n.sources(scriptEndings...) {
+		if !strings.Contains(text, "process.env") || matches(`(?i)mail|smtp|redis|kafka|mongo`, name+text) {
+			continue
+		}
+		var steps []string
+		for _, found := range compiled(tlsOption).FindAllStringSubmatch(text, -1) {
+			start, _, _ := strings.Cut(found[2], "\n")
+			step := n.replaceStep(name, found[1]+start, found[1]+`process.env.PGSSLMODE === "disable" ? false : `+start)
+			if !slices.Contains(steps, step) {
+				steps = append(steps, step)
+			}
+		}
+		if len(steps) > 0 {
+			n.patch += strings.Join(steps, "")
+			n.plain = append(n.plain, name)
+			n.set("PGSSLMODE", "disable", name+" asks for TLS, which the databases in a rack do not have")
+		}
+	}
+}
+
+// checkTLS names the other files that ask for it.
+func (l *detector) checkTLS() {
+	const inAddress = `(?i)sslmode["']? *(?:=>|[=:]) *["']?(?:require|verify)|ssl_require=True|useSSL=true`
+	for name, text := range l.sources(codeEndings...) {
+		asks := matches(inAddress+"|"+tlsOption, text)
+		if slices.Contains(l.plain, name) {
+			asks = strings.Contains(text, "sslmode=require")
+		}
+		if asks && !l.ownSettings && !strings.HasPrefix(name, "config/deploy") {
+			l.check("%s asks the database for TLS, which those in a rack do not have: remove that", name)
+			break
+		}
+	}
+	for _, name := range l.settingsFiles() {
+		if l.atStart != "" && matches(`(?i)ssl\w*"? *[:=] *"?(?:true|require)`, l.code(name)) {
+			l.check("%s asks for TLS, which the databases in a rack do not have: remove that", name)
+		}
+	}
+}
