@@ -2,8 +2,9 @@ package api
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"slipway/internal/lazy"
 )
 
 // The typed names and IDs. Users choose names. The server that proposes a command generates IDs. Neither is ever
@@ -71,7 +72,7 @@ func (k *ServiceKey) UnmarshalText(b []byte) error {
 // NameMax is the longest app or service name in bytes. Both become DNS labels.
 const NameMax = 63
 
-var nameRule = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+var nameRule = lazy.MustCompile(`^[a-z][a-z0-9-]*$`)
 
 // CheckName reports why s cannot name an object of the given kind ("app", "service"), or nil.
 func CheckName(kind, s string) error {

@@ -1,9 +1,10 @@
 package api
 
 import (
-	"regexp"
 	"strings"
 	"time"
+
+	"slipway/internal/lazy"
 )
 
 // SharedImage is an image in the rack that belongs to no app. Builds use it with FROM, and services with image.
@@ -14,8 +15,8 @@ type SharedImage struct {
 }
 
 var (
-	sharedRepository = regexp.MustCompile(`^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*)+$`)
-	imageTag         = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	sharedRepository = lazy.MustCompile(`^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*)+$`)
+	imageTag         = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 )
 
 // SharedName returns the repository and tag in the rack's registry for an image name that builds use: golang:1.26 is

@@ -1,10 +1,11 @@
 package api
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"slipway/internal/lazy"
 )
 
 // Ulimit is a resource limit of each process in a container, as `ulimit` shows it.
@@ -28,12 +29,12 @@ func UlimitNames() []string {
 }
 
 var (
-	sysctlName = regexp.MustCompile(`^[a-z0-9_]+(\.[a-z0-9_-]+)+$`)
+	sysctlName = lazy.MustCompile(`^[a-z0-9_]+(\.[a-z0-9_-]+)+$`)
 	// ipcSysctl matches the settings of a container's namespace for IPC.
-	ipcSysctl = regexp.MustCompile(`^(kernel\.(shm(all|max|mni|_rmid_forced)|msg(max|mnb|mni)|sem)|fs\.mqueue\..*)$`)
+	ipcSysctl = lazy.MustCompile(`^(kernel\.(shm(all|max|mni|_rmid_forced)|msg(max|mnb|mni)|sem)|fs\.mqueue\..*)$`)
 	// socketSysctl matches the settings of its network that concern only its own sockets. With others, such as
 	// forwarding and proxy_arp, it could answer for the addresses of its neighbours.
-	socketSysctl = regexp.MustCompile(`^net\.(core\.somaxconn|unix\.max_dgram_qlen|ipv6\.conf\.[^.]+\.disable_ipv6|` +
+	socketSysctl = lazy.MustCompile(`^net\.(core\.somaxconn|unix\.max_dgram_qlen|ipv6\.conf\.[^.]+\.disable_ipv6|` +
 		`ipv4\.((tcp|udp)_[^.]+|ip_local_(port_range|reserved_ports)|ip_unprivileged_port_start|ping_group_range|` +
 		`conf\.[^.]+\.src_valid_mark))$`)
 )

@@ -2,10 +2,11 @@ package api
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"slipway/internal/lazy"
 )
 
 // RehearsalStatus is the status of a rehearsal.
@@ -167,7 +168,7 @@ func (r RehearsalRole) Describe() string {
 }
 
 // resourceHost matches a host name that begins with the service of a resource, and the character before it.
-var resourceHost = regexp.MustCompile(`(?i)(^|[^a-z0-9.-])(resource-[a-z0-9-]+)((?:\.[a-z0-9-]+)*)`)
+var resourceHost = lazy.MustCompile(`(?i)(^|[^a-z0-9.-])(resource-[a-z0-9-]+)((?:\.[a-z0-9-]+)*)`)
 
 // ReplaceResourceHosts replaces the host names of resources in a text for a process of app: resource-db, and
 // resource-db.shop with or without more labels. It keeps those for which with returns "".

@@ -2,16 +2,16 @@ package manifest
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"slipway/internal/lazy"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
 
 // loosePair matches "KEY: default" and "KEY = default", which are probably meant as KEY=default.
-var loosePair = regexp.MustCompile(`^([A-Za-z_][A-Za-z0-9_.-]*)(?: *: +| += *)(.*)$`)
+var loosePair = lazy.MustCompile(`^([A-Za-z_][A-Za-z0-9_.-]*)(?: *: +| += *)(.*)$`)
 
 // EnvEntry declares one variable of a service.
 type EnvEntry struct {

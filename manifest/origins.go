@@ -2,13 +2,13 @@ package manifest
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"slipway/api"
 	"slipway/api/managed"
+	"slipway/internal/lazy"
 	"slipway/manifest/values"
 )
 
@@ -23,7 +23,7 @@ var originOptions = []string{
 // among the options of the release.
 const importPassword = "masterUserPassword"
 
-var databaseName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+var databaseName = lazy.MustCompile(`^[a-z][a-z0-9-]*$`)
 
 // Origins returns the options that say where the data of a resource come from, as the manifest spells them.
 func (r *Resource) Origins() (names []string) {

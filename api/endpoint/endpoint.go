@@ -5,11 +5,11 @@ import (
 	"net"
 	"net/url"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/lazy"
 )
 
 // Format is how a target expects lines.
@@ -148,7 +148,7 @@ const (
 	filesDefault, filesMost       = 4, 100
 )
 
-var fileName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+var fileName = lazy.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 func ofFile(t api.DrainTarget, u *url.URL) (Endpoint, error) {
 	dir, name := path.Split(u.Path)

@@ -4,18 +4,19 @@ package hostname
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/net/idna"
+
+	"slipway/internal/lazy"
 )
 
 // lengthMax is the longest name in DNS, in bytes (RFC 1035 §3.1, as text).
 const lengthMax = 253
 
 var (
-	rule = regexp.MustCompile(`^(\*\.)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$`)
+	rule = lazy.MustCompile(`^(\*\.)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$`)
 	// profile maps names as browsers do (UTS #46), and refuses what they refuse.
 	profile = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.BidiRule(), idna.StrictDomainName(true))
 )

@@ -2,10 +2,10 @@ package managed
 
 import (
 	"net/url"
-	"regexp"
 	"time"
 
 	"slipway/api"
+	"slipway/internal/lazy"
 )
 
 // Account says where AWS holds resources.
@@ -27,10 +27,10 @@ type Account struct {
 const listMax = 16
 
 var (
-	regionRule = regexp.MustCompile(`^[a-z]{2,8}(-[a-z]{2,12}){1,3}-[0-9]{1,2}$`)
-	subnetRule = regexp.MustCompile(`^subnet-[0-9a-f]{8,17}$`)
-	groupRule  = regexp.MustCompile(`^sg-[0-9a-f]{8,17}$`)
-	keyRule    = regexp.MustCompile(`^[A-Za-z0-9_]{4,128}$`)
+	regionRule = lazy.MustCompile(`^[a-z]{2,8}(-[a-z]{2,12}){1,3}-[0-9]{1,2}$`)
+	subnetRule = lazy.MustCompile(`^subnet-[0-9a-f]{8,17}$`)
+	groupRule  = lazy.MustCompile(`^sg-[0-9a-f]{8,17}$`)
+	keyRule    = lazy.MustCompile(`^[A-Za-z0-9_]{4,128}$`)
 )
 
 // Check returns an error if the settings are not valid.
@@ -50,7 +50,7 @@ func (a *Account) Check() *api.Error {
 	for _, list := range []struct {
 		what  string
 		names []string
-		rule  *regexp.Regexp
+		rule  *lazy.Regexp
 	}{{"subnet", a.Subnets, subnetRule}, {"security group", a.SecurityGroups, groupRule}} {
 		if len(list.names) > listMax {
 			return api.Errorf(api.CodeInvalid, "%d names of a %s are too many, the limit is %d", len(list.names), list.what,

@@ -2,14 +2,15 @@
 package plain
 
 import (
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"slipway/internal/lazy"
 )
 
 // escapes matches the escape sequences of terminals: CSI, OSC and the shorter ones.
-var escapes = regexp.MustCompile("\x1b(?:\\[[0-?]*[ -/]*[@-~]|\\][^\x07\x1b]*(?:\x07|\x1b\\\\)?|[ -/]*[0-~])")
+var escapes = lazy.MustCompile("\x1b(?:\\[[0-?]*[ -/]*[@-~]|\\][^\x07\x1b]*(?:\x07|\x1b\\\\)?|[ -/]*[0-~])")
 
 // Text removes everything that controls a terminal or the direction of text, except tabs and newlines.
 func Text(text string) string {

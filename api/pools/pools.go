@@ -3,11 +3,11 @@ package pools
 import (
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
 	"slipway/api"
+	"slipway/internal/lazy"
 )
 
 // The providers of machines.
@@ -21,7 +21,7 @@ const (
 )
 
 // groupRule matches the names of Auto Scaling groups, which have at most groupMax characters.
-var groupRule = regexp.MustCompile(`^[ -9;-~]+$`)
+var groupRule = lazy.MustCompile(`^[ -9;-~]+$`)
 
 const groupMax = 255 // not in the expression: regexp would unroll it at each start of a program
 

@@ -7,12 +7,18 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// takesCommand reports whether the arguments are those of exec or run.
+func takesCommand(root *cobra.Command, args []string) bool {
+	c, _, err := root.Find(args)
+	return err == nil && c.Parent() == root && (c.Name() == "exec" || c.Name() == "run")
+}
+
 // insertDoubleDash inserts a missing "--" before the command of exec and run if that has flags that slipway does not
-// know, as in: slipway exec web ls -la. Arguments that parse without it are not changed. root is only read.
+// know, as in: slipway exec web ls -la. Arguments that parse without it are not changed. It sets flags of root,
+// which therefore cannot run the command afterwards.
 func insertDoubleDash(root *cobra.Command, args []string) []string {
 	c, rest, err := root.Find(args)
-	if err != nil || c.Parent() != root || c.Name() != "exec" && c.Name() != "run" || slices.Contains(args, "--") ||
-		c.ParseFlags(rest) == nil {
+	if err != nil || !takesCommand(root, args) || slices.Contains(args, "--") || c.ParseFlags(rest) == nil {
 		return args
 	}
 	words := 0

@@ -25,7 +25,10 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	s := shell.New(stdin, stdout, stderr, env)
 	s.Version = version
 	root := rootCommand(s)
-	root.SetArgs(insertDoubleDash(rootCommand(shell.New(stdin, stdout, stderr, env)), args))
+	if takesCommand(root, args) {
+		args = insertDoubleDash(rootCommand(shell.New(stdin, stdout, stderr, env)), args)
+	}
+	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

@@ -11,13 +11,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"slipway/internal/lazy"
 )
 
 // Parse reads a file of variables. The notes are about lines that other tools read differently. Neither notes nor
@@ -124,9 +125,9 @@ func (r *reader) value() (string, error) {
 }
 
 // comment matches the start of a comment after a value without quotes.
-var comment = regexp.MustCompile(`\s#`)
+var comment = lazy.MustCompile(`\s#`)
 
-var named = regexp.MustCompile(`(?:^|[^\\])\$\{?([A-Za-z_][A-Za-z0-9_]*)`)
+var named = lazy.MustCompile(`(?:^|[^\\])\$\{?([A-Za-z_][A-Za-z0-9_]*)`)
 
 func (r *reader) refer(value string) {
 	for _, m := range named.FindAllStringSubmatch(value, -1) {

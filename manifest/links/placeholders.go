@@ -2,7 +2,8 @@ package links
 
 import (
 	"encoding/hex"
-	"regexp"
+
+	"slipway/internal/lazy"
 )
 
 // Some parts of a resource are known only when a process starts: AWS has not created it yet, its URL is a reference to
@@ -10,7 +11,7 @@ import (
 // and no quotes in a command.
 const mark = "\U0010FFF2"
 
-var placeholder = regexp.MustCompile(mark + `([\w-]+):([A-Z]+):([0-9a-f]*)` + mark)
+var placeholder = lazy.MustCompile(mark + `([\w-]+):([A-Z]+):([0-9a-f]*)` + mark)
 
 // Placeholder stands for a part of a resource. given is its URL as far as that is known.
 func Placeholder(resource, part, given string) string {

@@ -2,11 +2,12 @@ package values
 
 import (
 	"net/netip"
-	"regexp"
 	"strings"
+
+	"slipway/internal/lazy"
 )
 
-var looseHost = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*$`)
+var looseHost = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*$`)
 
 // looseHostMax leaves room for the domain of an app in the 253 bytes of a name.
 const looseHostMax = 120

@@ -1,14 +1,15 @@
 package values
 
 import (
-	"regexp"
 	"strings"
+
+	"slipway/internal/lazy"
 )
 
 // prefixMax is the longest path that routers compare requests with.
 const prefixMax = 200
 
-var segmentRule = regexp.MustCompile(`^[A-Za-z0-9._~@:+=-]+$`)
+var segmentRule = lazy.MustCompile(`^[A-Za-z0-9._~@:+=-]+$`)
 
 // Prefix returns a path that routers compare requests with, without its last slash, or why it is none. It has only
 // characters that clients do not encode.

@@ -3,9 +3,10 @@ package words
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"slipway/internal/lazy"
 )
 
 // shellWords are builtins and keywords that exist only in a shell.
@@ -14,7 +15,7 @@ var shellWords = []string{
 	"shift", "source", "test", "trap", "type", "ulimit", "umask", "unset", "until", "wait", "while",
 }
 
-var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
+var assignment = lazy.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
 
 // Split returns a command line as words: split by the quoting rules of a shell, or passed to sh -c if it needs one. ok
 // is false if a quote is not closed.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/lazy"
 )
 
 // progress shows the progress of a deployment. On a terminal it redraws its lines; elsewhere it prints a line for each
@@ -52,7 +52,7 @@ func (b *progress) show(u api.DeploymentUpdate) {
 }
 
 // ownAddress matches the address of a process in a message.
-var ownAddress = regexp.MustCompile(`[0-9]+(?:\.[0-9]+){3}`)
+var ownAddress = lazy.MustCompile(`[0-9]+(?:\.[0-9]+){3}`)
 
 // print prints a line if it has news.
 func (b *progress) print(l progressLine) {

@@ -5,20 +5,20 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/lazy"
 )
 
 // Up to version 0.2, a remote was a bare repository in .git/slipway, with a hook. This file converts such remotes.
 
 var (
-	repositoryRule = regexp.MustCompile(`/(slipway/(?:([^/]+)/)?([^/]+)\.git)$`)
-	hookRule       = regexp.MustCompile(`(?m) git receive .* -- '([^']+)'$`)
+	repositoryRule = lazy.MustCompile(`/(slipway/(?:([^/]+)/)?([^/]+)\.git)$`)
+	hookRule       = lazy.MustCompile(`(?m) git receive .* -- '([^']+)'$`)
 )
 
 // targetOfRepository returns what a remote with a hook deploys, but for the branch. Its URL may be outdated.

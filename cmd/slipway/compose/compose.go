@@ -6,13 +6,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"github.com/compose-spec/compose-go/v2/consts"
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"slipway/cmd/slipway/draft"
+	"slipway/internal/lazy"
 	"slipway/manifest"
 )
 
@@ -87,7 +87,7 @@ func Chosen(dir string, shell map[string]string) bool {
 	return shell[consts.ComposeFilePath] != "" || choosesFiles.MatchString(manifest.Text([]byte(text)))
 }
 
-var choosesFiles = regexp.MustCompile(`(?m)^\x{FEFF}?\s*(export +)?COMPOSE_FILE *= *\S`)
+var choosesFiles = lazy.MustCompile(`(?m)^\x{FEFF}?\s*(export +)?COMPOSE_FILE *= *\S`)
 
 func firstIn(dir string, names []string) string {
 	for _, name := range names {
@@ -99,12 +99,12 @@ func firstIn(dir string, names []string) string {
 }
 
 var (
-	composeName  = regexp.MustCompile(`(^|[._-])compose[._-]`)
-	manifestName = regexp.MustCompile(`slipway|convox`)
+	composeName  = lazy.MustCompile(`(^|[._-])compose[._-]`)
+	manifestName = lazy.MustCompile(`slipway|convox`)
 	// composeKey matches what only a Compose file has, and manifestKey what only a manifest has.
-	composeKey = regexp.MustCompile(`(?m)^include:|^\s+(depends_on|container_name|env_file|healthcheck|extends|x-slipway):|` +
+	composeKey = lazy.MustCompile(`(?m)^include:|^\s+(depends_on|container_name|env_file|healthcheck|extends|x-slipway):|` +
 		`^\s+restart: *["']?(always|unless-stopped|on-failure)|^\s+- *["']?[0-9.:]*[0-9]:[0-9]+["']?\s*$`)
-	manifestKey = regexp.MustCompile(`(?m)^(x-compose|resources|timers|balancers|environment):|^\s+(port|health|domain):`)
+	manifestKey = lazy.MustCompile(`(?m)^(x-compose|resources|timers|balancers|environment):|^\s+(port|health|domain):`)
 )
 
 // Is reports whether a file that the user has named is a Compose file rather than a manifest.

@@ -6,11 +6,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"slipway/internal/lazy"
 )
 
 // Docker creates a directory of the host that is missing, and many files rely on that. Such a directory becomes a
@@ -24,9 +25,9 @@ var systemPaths = strings.Fields(`/proc /sys /dev /run /var/run /var/lock /etc /
 var commonPaths = []string{"/tmp", "/var/tmp", "/home", "/root", "~"}
 
 var (
-	dotFile       = regexp.MustCompile(`^\.(\w+rc|gitconfig|htpasswd|htaccess|pgpass|Xauthority)$`)
-	fileExtension = regexp.MustCompile(`.(\.[a-z]\w{1,5})$`)
-	socketName    = regexp.MustCompile(`\.sock(et)?$|docker_engine`)
+	dotFile       = lazy.MustCompile(`^\.(\w+rc|gitconfig|htpasswd|htaccess|pgpass|Xauthority)$`)
+	fileExtension = lazy.MustCompile(`.(\.[a-z]\w{1,5})$`)
+	socketName    = lazy.MustCompile(`\.sock(et)?$|docker_engine`)
 )
 
 // below reports whether a path is a directory or in it. Both have slashes.
@@ -112,7 +113,7 @@ func (c *converter) howToBring(p *hostPath) string {
 		shellWord(c.names[p.writer]+":"+path.Clean(p.writes)) + " -a " + cmp.Or(c.options.App, "APP")
 }
 
-var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
+var plainWord = lazy.MustCompile(`^[\w./:@%+=,-]+$`)
 
 func shellWord(word string) string {
 	if plainWord.MatchString(word) {

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"go.yaml.in/yaml/v3"
 
+	"slipway/internal/lazy"
 	"slipway/manifest"
 )
 
@@ -234,12 +234,12 @@ func remote(name string) bool {
 
 // How the library's errors name what they are about.
 var (
-	syntaxError  = regexp.MustCompile(`(?s)^failed to parse (.+?): (?:.*?line (\d+)[:,])?`)
-	keyInError   = regexp.MustCompile(`\b(?:services|volumes|networks|secrets|configs)(?:\.[\w-]+)+`)
-	unknownKey   = regexp.MustCompile(`additional propert\w+ '([^']+)'`)
-	serviceError = regexp.MustCompile(`service "?([\w.-]+)"? (depends on|refers to undefined (\w+))?`)
-	circleError  = regexp.MustCompile(`dependency cycle detected: ([\w.-]+)`)
-	lastWord     = regexp.MustCompile(`[^\s:"']+["']?$`)
+	syntaxError  = lazy.MustCompile(`(?s)^failed to parse (.+?): (?:.*?line (\d+)[:,])?`)
+	keyInError   = lazy.MustCompile(`\b(?:services|volumes|networks|secrets|configs)(?:\.[\w-]+)+`)
+	unknownKey   = lazy.MustCompile(`additional propert\w+ '([^']+)'`)
+	serviceError = lazy.MustCompile(`service "?([\w.-]+)"? (depends on|refers to undefined (\w+))?`)
+	circleError  = lazy.MustCompile(`dependency cycle detected: ([\w.-]+)`)
+	lastWord     = lazy.MustCompile(`[^\s:"']+["']?$`)
 )
 
 // explain reports an error of the library, with the line that it is about.

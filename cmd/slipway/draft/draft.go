@@ -4,12 +4,13 @@ package draft
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"slipway/internal/lazy"
 )
 
 // Table is a map of the manifest.
@@ -141,11 +142,11 @@ func (t *Table) Write(comments ...string) (string, error) {
 
 var (
 	// What needs no quotes, also for a reader of YAML 1.1.
-	plainText = regexp.MustCompile(`^[A-Za-z/_][\w./@-]*(:[\w./@-]+)*$`)
-	otherType = regexp.MustCompile(`^(?i:y|n|yes|no|on|off|true|false|null)$`)
+	plainText = lazy.MustCompile(`^[A-Za-z/_][\w./@-]*(:[\w./@-]+)*$`)
+	otherType = lazy.MustCompile(`^(?i:y|n|yes|no|on|off|true|false|null)$`)
 
-	asBlock      = regexp.MustCompile(`^ *[!-~][\t\n -~\pL]*$`)
-	notInComment = regexp.MustCompile(`[^ -~]`)
+	asBlock      = lazy.MustCompile(`^ *[!-~][\t\n -~\pL]*$`)
+	notInComment = lazy.MustCompile(`[^ -~]`)
 )
 
 // Scalar returns a text as a value.

@@ -1,15 +1,15 @@
 package draft
 
 import (
-	"regexp"
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/lazy"
 )
 
 var (
-	notInName     = regexp.MustCompile(`[^a-z0-9]+`)
-	notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
+	notInName     = lazy.MustCompile(`[^a-z0-9]+`)
+	notInVariable = lazy.MustCompile(`[^A-Z0-9]+`)
 )
 
 // Name makes a name for a manifest from any text.

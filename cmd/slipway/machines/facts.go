@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api/machine"
+	"slipway/internal/lazy"
 )
 
 // facts is what a machine says about itself.
@@ -44,7 +45,7 @@ func (f *facts) member() bool { return f.server.ID != "" || f.node.ID != "" }
 // done reports whether the service runs, and no longer has the flags that bring it into a rack.
 func (p *part) done() bool { return p.active && !starting.MatchString(p.settings) }
 
-var starting = regexp.MustCompile(`(?m)^START=.*--`)
+var starting = lazy.MustCompile(`(?m)^START=.*--`)
 
 // flag returns the value of a flag of the service; "" if it has none.
 func (p *part) flag(name string) string {
@@ -54,7 +55,7 @@ func (p *part) flag(name string) string {
 	return ""
 }
 
-var routeSource = regexp.MustCompile(` src (\S+)`)
+var routeSource = lazy.MustCompile(` src (\S+)`)
 
 // parseFacts reads the answer of probeScript, which ran between two times.
 func parseFacts(host Host, a answer, began, ended time.Time) facts {

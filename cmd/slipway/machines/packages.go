@@ -8,19 +8,19 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/lazy"
 )
 
 // sumsFile lists the checksums of a release.
 const sumsFile = "SHA256SUMS"
 
 // packageName matches the packages of a release, and finds their architecture.
-var packageName = regexp.MustCompile(`^slipway_.+_([a-z0-9]+)\.(deb|tar\.gz)$`)
+var packageName = lazy.MustCompile(`^slipway_.+_([a-z0-9]+)\.(deb|tar\.gz)$`)
 
 // pack is a package on this computer.
 type pack struct {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"slipway/internal/lazy"
 	"slipway/manifest/values"
 )
 
@@ -15,9 +15,9 @@ const metaPrefix = "NOMAD_META_"
 
 var (
 	// runtimeValue matches what Nomad replaces on the node.
-	runtimeValue = regexp.MustCompile(`\$\{([\w.-]+)\}`)
-	ofNomad      = regexp.MustCompile(`^(NOMAD_|(attr|meta|node|secret)\.)`)
-	nomadName    = regexp.MustCompile(`NOMAD_\w+`)
+	runtimeValue = lazy.MustCompile(`\$\{([\w.-]+)\}`)
+	ofNomad      = lazy.MustCompile(`^(NOMAD_|(attr|meta|node|secret)\.)`)
+	nomadName    = lazy.MustCompile(`NOMAD_\w+`)
 )
 
 // builtin returns a variable that Nomad gives to a task, as a marked text, if a rack can tell it.
@@ -206,8 +206,8 @@ func (t *task) writeCommand() {
 }
 
 var (
-	shellFlags = regexp.MustCompile(`^-[a-z]*c[a-z]*$`)
-	harmless   = regexp.MustCompile(`^[\w ./=:,@+-]*$`) // between double quotes
+	shellFlags = lazy.MustCompile(`^-[a-z]*c[a-z]*$`)
+	harmless   = lazy.MustCompile(`^[\w ./=:,@+-]*$`) // between double quotes
 )
 
 // lateExports returns NAME=VALUE for the variables that only a shell can set, as marked texts.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/lazy"
 )
 
 // functions returns those that a job file can call. With marked, file returns a mark.
@@ -88,7 +88,7 @@ func (e *evaluator) limited(name string, f function.Function) function.Function 
 	})
 }
 
-var hugeWidth = regexp.MustCompile(`%[^%a-zA-Z]*\d{4}`)
+var hugeWidth = lazy.MustCompile(`%[^%a-zA-Z]*\d{4}`)
 
 // growth returns how many bytes a function may add to its arguments, at most.
 func growth(name string, args []cty.Value) float64 {

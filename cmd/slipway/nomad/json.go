@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"slipway/internal/lazy"
 )
 
 // jsonReader makes a tree of JSON, with the lines of its values.
@@ -104,7 +105,7 @@ var labels = map[string]string{
 	"job": "ID", "group": "Name", "task": "Name", "device": "Name", "volume": "Name", "port": "Label", "target": "Value",
 }
 
-var wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
+var wordStart = lazy.MustCompile(`([a-z])([A-Z])`)
 
 // translate gives the fields below a block their names in HCL, and removes those that Nomad has only filled with zero.
 func translate(n *node) {
@@ -141,7 +142,7 @@ func translate(n *node) {
 	n.children = kept
 }
 
-var secretName = regexp.MustCompile(`(?i)pass|secret|token|key|credential`)
+var secretName = lazy.MustCompile(`(?i)pass|secret|token|key|credential`)
 
 // hideSecrets marks the variables whose names or values look like secrets. In JSON the variables of the job file are
 // filled in, so nothing else tells which values came from them.
@@ -154,4 +155,4 @@ func hideSecrets(n *node, m *marks) {
 	}
 }
 
-var urlWithLogin = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)
+var urlWithLogin = lazy.MustCompile(`://[^/@\s]*:[^/@\s]+@`)

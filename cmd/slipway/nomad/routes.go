@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"slipway/internal/lazy"
 	"slipway/manifest/values"
 )
 
@@ -19,12 +20,12 @@ type routes struct {
 }
 
 var (
-	routerKey = regexp.MustCompile(`^traefik\.http\.routers\.[^.]+\.(\w+)`)
+	routerKey = lazy.MustCompile(`^traefik\.http\.routers\.[^.]+\.(\w+)`)
 	// plainMiddleware matches those that a rack has too.
-	plainMiddleware = regexp.MustCompile(`^traefik\.http\.middlewares\.([^.]+)\.(redirectscheme|stripprefix)\.`)
-	rule            = regexp.MustCompile("^\\(?Host\\(([^()]+)\\)(?:&&PathPrefix\\([`\"]([^`\"]+)[`\"]\\))?\\)?$|" +
+	plainMiddleware = lazy.MustCompile(`^traefik\.http\.middlewares\.([^.]+)\.(redirectscheme|stripprefix)\.`)
+	rule            = lazy.MustCompile("^\\(?Host\\(([^()]+)\\)(?:&&PathPrefix\\([`\"]([^`\"]+)[`\"]\\))?\\)?$|" +
 		"^PathPrefix\\([`\"]([^`\"]+)[`\"]\\)$")
-	usualEntrypoints = regexp.MustCompile(`^((web|https?|web-?secure),? *)+$`)
+	usualEntrypoints = lazy.MustCompile(`^((web|https?|web-?secure),? *)+$`)
 )
 
 // read reads the tags of a service block. Nomad has no router, so without a route a service is internal.

@@ -1,12 +1,13 @@
 package shell
 
 import (
-	"regexp"
 	"strconv"
 	"time"
+
+	"slipway/internal/lazy"
 )
 
-var lifeRule = regexp.MustCompile(`^([0-9]{1,5})([mhdw])$`)
+var lifeRule = lazy.MustCompile(`^([0-9]{1,5})([mhdw])$`)
 
 // ParseLife parses a lifetime in minutes, hours, days or weeks; "" means forever.
 func ParseLife(text string) (time.Duration, error) {

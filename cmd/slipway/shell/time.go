@@ -1,10 +1,11 @@
 package shell
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"slipway/internal/lazy"
 )
 
 // timeLayouts are the forms of a time. Those without a zone are in UTC, as everything that the command prints.
@@ -23,7 +24,7 @@ var (
 )
 
 // period is one part of a duration in words: 2 days, 1h, 90min.
-var period = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?([a-z]+)(?:,? (?:and )?)?`)
+var period = lazy.MustCompile(`^(\d+(?:\.\d+)?) ?([a-z]+)(?:,? (?:and )?)?`)
 
 var periods = map[string]time.Duration{
 	"ms": time.Millisecond, "s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute,

@@ -2,11 +2,11 @@ package grammar
 
 import (
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/lazy"
 	"slipway/manifest/values"
 )
 
@@ -17,7 +17,7 @@ func workDir() Rule {
 	})
 }
 
-var accountName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@$-]{0,63}$`)
+var accountName = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@$-]{0,63}$`)
 
 // account is a user with an optional group, by names or numbers.
 func account() Rule {

@@ -2,14 +2,14 @@ package grammar
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 
+	"slipway/internal/lazy"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
 
-var percentRule = regexp.MustCompile(`^-?[0-9]{1,9}$`)
+var percentRule = lazy.MustCompile(`^-?[0-9]{1,9}$`)
 
 func anyScalar(*tree.Node) string { return "" }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/lazy"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -173,7 +174,7 @@ func checkPredicateValue(c api.Constraint) (why, hint string) {
 	return "", ""
 }
 
-var versionRule = regexp.MustCompile(`^(>=|<=|>|<|=)?\s*v?[0-9]{1,9}(\.[0-9]{1,9}){0,5}$`)
+var versionRule = lazy.MustCompile(`^(>=|<=|>|<|=)?\s*v?[0-9]{1,9}(\.[0-9]{1,9}){0,5}$`)
 
 // finite parses a number that is neither NaN nor infinite.
 func finite(s string) (float64, bool) {

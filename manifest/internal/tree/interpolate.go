@@ -1,12 +1,13 @@
 package tree
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"slipway/internal/lazy"
 )
 
 // Each variable in the text is replaced by a token before the YAML is parsed, and each token by its value afterwards.
@@ -17,7 +18,7 @@ const (
 	tokenClose = '\U0010FFF1'
 )
 
-var token = regexp.MustCompile(string(tokenOpen) + `([0-9]+)` + string(tokenClose))
+var token = lazy.MustCompile(string(tokenOpen) + `([0-9]+)` + string(tokenClose))
 
 // tokenize replaces each ${…} and each $${ by a token, and stores what they stand for.
 func (p *parser) tokenize(text string) string {

@@ -5,18 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"slipway/internal/lazy"
 	"slipway/manifest/lines"
 )
 
 var (
-	yamlLine   = regexp.MustCompile(`^line (\d+): `)
-	yamlAnchor = regexp.MustCompile(`^unknown anchor '([^']+)' referenced`)
+	yamlLine   = lazy.MustCompile(`^line (\d+): `)
+	yamlAnchor = lazy.MustCompile(`^unknown anchor '([^']+)' referenced`)
 )
 
 // decode returns the root of the only document in the text, nil if it is empty.

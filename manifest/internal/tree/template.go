@@ -1,8 +1,9 @@
 package tree
 
 import (
-	"regexp"
 	"strings"
+
+	"slipway/internal/lazy"
 )
 
 // nestedMax is how deep defaults can be nested.
@@ -31,7 +32,7 @@ type Gap struct {
 	Why      string
 }
 
-var operation = regexp.MustCompile(`^([A-Za-z_][A-Za-z0-9_.]*)(:?[-?+])`)
+var operation = lazy.MustCompile(`^([A-Za-z_][A-Za-z0-9_.]*)(:?[-?+])`)
 
 // closers returns for each { of a text where the } is that closes it. With byLine, that must be on the same line.
 func closers(text string, byLine bool) map[int]int {

@@ -2,11 +2,12 @@ package recipe
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moby/buildkit/frontend/dockerfile/instructions"
+
+	"slipway/internal/lazy"
 )
 
 // reader says which of the files that were copied before it a RUN has read.
@@ -28,7 +29,7 @@ var harmless = set("chmod chown chgrp mkdir ln touch rm mv echo printf true set 
 	"groupadd apt-get apt apk yum dnf microdnf curl wget sleep id corepack")
 
 // compiles matches commands that turn source into programs or pages.
-var compiles = regexp.MustCompile(`\b(?:go (?:build|install|generate)|cargo (?:build|install)|mvnw?|gradlew?|dotnet (?:build|publish)|` +
+var compiles = lazy.MustCompile(`\b(?:go (?:build|install|generate)|cargo (?:build|install)|mvnw?|gradlew?|dotnet (?:build|publish)|` +
 	`(?:npm|pnpm|yarn|bun)(?: run)? [\w:-]*build|(?:next|nuxt|vite|ng|astro|hugo|webpack|esbuild|tsc)(?: build)?|make|cmake|javac|` +
 	`gcc|g\+\+|cc|assets:precompile|collectstatic|mix compile)(?:\s|$)`)
 
