@@ -18,7 +18,7 @@ const (
 		`["'](?:lowdb|nedb|@seald-io/nedb|node-json-db|node-persist|lokijs|pouchdb|@electric-sql/pglite)\b|new Level\(|` +
 		`\.to_(?:csv|pickle)\((?:["']|[A-Z_]+[,)])|new FileOutputStream\(|:dets\.open_file|CubDB|StreamWriter\("|` +
 		`\bf?open\((?:[^()]|\([^()]*\))*, *(?:mode=)?["'][wa]b?\+?["']|\.write_(?:text|bytes)\(|TinyDB\(|` +
-		`shelve\.open|PersistentClient\(|` +
+		`shelve\.open|PersistentClient\(|\bpersist_?[dD]ir(?:ectory)? *[:=]|\.save_local\(|` +
 		`(?:os|ioutil)\.(?:WriteFile|Create)\(|os\.O_CREATE|\b(?:b?bolt|badger|leveldb|buntdb|storm|pebble)\.Open\w*\(|` +
 		`file_put_contents\(|\bFile\.(?:write|(?:Write|Append)All\w+)\(|(?:PStore|YAML::Store)\.new|Files\.write\w*\(|` +
 		`new FileWriter\(|fs::write\(|File::create\(|sled::open|LiteDatabase\(`

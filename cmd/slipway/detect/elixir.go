@@ -40,6 +40,7 @@ func (e *elixir) needs() {
 	for _, name := range strings.Fields("ECTO_IPV6 POOL_SIZE DNS_CLUSTER_QUERY MIX_TEST_PARTITION") {
 		delete(e.detector.uses, name)
 	}
+	e.packageVariables("mix.exs", e.uses)
 	e.databases(drivers(elixirDrivers, "mix.exs", e.uses))
 	e.checkIPv6()
 	e.web.Listens = !e.mentions(`(?m)^\s*scope "/",.* do\n(?:.*\n)*?\s*(?:get|live)[ (]"/",`, ".ex")

@@ -35,6 +35,8 @@ var selfReaders = []struct{ name, required, others string }{
 	{"groq", "", "GROQ_API_KEY"},
 	{"replicate", "", "REPLICATE_API_TOKEN"},
 	{"aws-sdk-s3", "", "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY"},
+	{"boto3", "", "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY"},
+	{"ex_aws", "", "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY"},
 	{"openai", "", "OPENAI_API_KEY"},
 	{"@ai-sdk/openai", "", "OPENAI_API_KEY"},
 	{"@anthropic-ai/sdk", "", "ANTHROPIC_API_KEY"},

@@ -59,6 +59,10 @@ func (p *php) needs() {
 	if kind := p.exampleDatabase(); kind != "" {
 		found = append(found, driver{kind, "the example of its variables"})
 	}
+	if name, dirs := p.editedDirs(); name != "" && p.own == nil {
+		p.check("%s keeps what editors change in %s, and those files end with the process: to keep them, add these "+
+			"directories under volumes in slipway.yml", name, strings.Join(dirs, ", "))
+	}
 	switch {
 	case p.has("artisan"):
 		p.laravel(found)
@@ -77,6 +81,19 @@ func (p *php) needs() {
 			p.migrate("php yii migrate --interactive=0", "migrations")
 		}
 	}
+}
+
+// editedDirs returns a package that keeps pages and accounts in files, and their directories. They get no volume
+// unasked, as it would hide later changes in the source.
+func (p *php) editedDirs() (name string, dirs []string) {
+	for _, c := range [][2]string{
+		{"statamic/cms", "content users public/assets"}, {"getkirby/cms", "content site/accounts"},
+	} {
+		if p.requires(c[0]) {
+			return c[0], strings.Fields(c[1])
+		}
+	}
+	return "", nil
 }
 
 // bundled returns the directories of the source that have a package which the app requires, such as its framework.
@@ -122,7 +139,8 @@ var phpExtensions = map[string]string{
 func (p *php) extensions() string {
 	var names, packages, pecl []string
 	zips := p.composer != nil || p.inSource(`ZipArchive`) != ""
-	pictures := matches(`"(?:intervention/image|dompdf/dompdf|spatie/image)"`, p.read("composer.lock")+p.read("composer.json")) ||
+	pictures := matches(`"(?:intervention/image|dompdf/dompdf|spatie/image|statamic/cms)"`,
+		p.read("composer.lock")+p.read("composer.json")) ||
 		p.inSource(`\bimagecreate\w*\(`) != "" // these only suggest GD
 	for _, name := range sorted(phpExtensions) {
 		if p.wanted("ext-"+name) != nil || p.bundleWants("ext-"+name) || name == "zip" && zips ||
@@ -229,6 +247,8 @@ func (p *php) build() string {
 			"storage/framework/sessions storage/framework/views\n") +
 		"RUN COMPOSER_ALLOW_SUPERUSER=1 composer install --no-interaction --optimize-autoloader" +
 		when(symfony, " --no-dev") + "\n" + p.afterInstall() + pages
+	_, edited := p.editedDirs()
+	steps += giveTo("www-data", edited)
 	switch {
 	case p.has("artisan"):
 		p.ignore = append(p.ignore, "bootstrap/cache/*.php", "storage/logs/*", "database/*.sqlite", "public/hot",

@@ -59,6 +59,7 @@ var variableReads = []string{
 	`(?:(?:[eE]nv|ENV)\w*!?(?:\.\w+|::var|::get)?[(\[]|[^.\w]config\(|onfigService\.get\w*(?:<\w+>)?\(|viper\.Get\w*\()` +
 		`\s*["']([A-Z][A-Z0-9_]+)["']`,
 	`\b(?:env|envconfig|mapstructure):"([A-Z][A-Z0-9_]+)[",]`,
+	`(?:\{:system,|\bENV\.send\(.*,) *["']([A-Z][A-Z0-9_]+)["']`,
 	`\$\{\?([A-Z][A-Z0-9_]+)\}`, `\$_SERVER\[["']((?:DB|DATABASE|MYSQL|REDIS)_\w+)["']`,
 }
 

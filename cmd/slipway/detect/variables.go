@@ -93,7 +93,7 @@ func (l *detector) fillVariables() {
 			l.set(name, value, u.from)
 		}
 		insists := u.strict && matches(`^(?:FLY|HEROKU|RENDER|RAILWAY)_|^PRIMARY_REGION$`, name) // on another platform
-		if _, known := l.env[name]; known || matches(ambient, name) && !insists ||
+		if _, known := l.env[name]; known || matches(ambient, name) && !insists && !matches(ownSecret, name) ||
 			name == "HTTP_HOST" && l.has("composer.json") {
 			continue
 		}
