@@ -47,6 +47,11 @@ func isSQL(kind string) bool {
 // databases adds the databases and caches for the drivers of an app. Of several for SQL it takes one: the one that the
 // example settings name, or the Compose file, or else the first.
 func (l *detector) databases(found []driver) {
+	const byAddress = `(?:HasPrefix\([\w.]+, |\.starts_?[wW]ith\()["']mongodb` // one address chooses among the drivers
+	if slices.ContainsFunc(found, func(d driver) bool { return isSQL(d.kind) }) && l.inSource(byAddress) != "" &&
+		!matches(`MONGO`, strings.Join(sorted(l.uses), " ")) {
+		found = slices.DeleteFunc(found, func(d driver) bool { return d.kind == "mongodb" })
+	}
 	var sql []driver
 	for _, d := range found {
 		if isSQL(d.kind) && l.sqliteKept { // another platform has chosen that
@@ -193,6 +198,7 @@ func (l *detector) checkRedis() {
 	if l.resource("redis") == nil || l.which("Gemfile", "artisan") != "" {
 		return
 	}
+	l.checkRedisTLS()
 	gets := func(part string) bool {
 		return l.reads(part) || slices.ContainsFunc(sorted(l.env),
 			func(name string) bool { return strings.Contains(l.env[name].value, "${"+part+"}") })

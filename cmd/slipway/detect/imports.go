@@ -62,6 +62,13 @@ func (p *python) completeList() {
 		version := find(`using Django (\d+\.\d+)`, p.read(p.which(path.Join(path.Dir(p.manage), "*/settings.py"))))
 		p.extra = append(p.extra, "django"+when(version != "", "~="+version+".0"))
 	}
+	for _, line := range p.loosely("src/pyproject.toml").texts("project", "dependencies") {
+		name := strings.ReplaceAll(strings.ToLower(find(`^([\w.-]+)[^;]*$`, line)), "_", "-")
+		if name != "" && !p.list.has(name) {
+			p.extra = append(p.extra, commandLine([]string{line}))
+			p.list.add(line)
+		}
+	}
 	p.extra = append(p.extra, p.unlisted()...)
 	if p.list.has("pymysql") && !p.list.has("cryptography") { // for the passwords of MySQL 8
 		p.extra = append(p.extra, "cryptography")

@@ -7,7 +7,8 @@ import (
 )
 
 // forDevelopment matches commands that start a server for developers.
-const forDevelopment = `\b(runserver(?:_plus)?|(?:run|yarn|pnpm|bun) dev|start:dev|ng serve|react-scripts start|` +
+const forDevelopment = `\b(runserver(?:_plus)?|(?:run|yarn|pnpm|bun) dev(?:elop)?|start:dev|(?:ng|ember) serve|` +
+	`react-scripts start|` +
 	`(?:next|nuxt|nuxi|astro|fastapi) dev|vue-cli-service serve|webpack-dev-server|nodemon|ts-node-dev|air|` +
 	`CompileDaemon|cargo watch|dotnet watch|artisan serve|(?:hugo|jekyll) serve|spring-boot:run|bootRun)\b|\s(--reload)\b`
 

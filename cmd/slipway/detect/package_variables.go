@@ -57,6 +57,12 @@ func (l *detector) packageVariables(list string, has func(name string) bool) {
 			}
 		}
 	}
+	for _, name := range []string{"@aws-sdk/client-s3", "aws-sdk-s3"} { // these have no default for it
+		if has(name) && !l.mentions(`(?i)region`, codeEndings...) {
+			u := l.about("AWS_REGION", name+" in "+list)
+			u.read, u.bare = true, true
+		}
+	}
 }
 
 // loginVariables notes those that Auth.js and nuxt-auth-utils read for each provider of logins.

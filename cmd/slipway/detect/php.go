@@ -77,8 +77,8 @@ func (p *php) needs() {
 		if p.has("spark") {
 			p.codeIgniter()
 		}
-		if p.has("yii") && p.which("migrations/m*.php") != "" {
-			p.migrate("php yii migrate --interactive=0", "migrations")
+		if p.has("yii") {
+			p.yii()
 		}
 	}
 }

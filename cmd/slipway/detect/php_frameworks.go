@@ -2,6 +2,7 @@ package detect
 
 import (
 	"cmp"
+	"path"
 	"strings"
 )
 
@@ -65,5 +66,21 @@ func (p *php) codeIgniter() {
 	}
 	if p.which("app/Database/Migrations/*.php") != "" {
 		p.migrate("php spark migrate --all", "app/Database/Migrations")
+	}
+}
+
+// yii runs the migrations, and turns off the pages for developers, which every new app has.
+func (p *php) yii() {
+	if p.which("migrations/m*.php") != "" {
+		p.migrate("php yii migrate --interactive=0", "migrations")
+	}
+	const debug = "define('YII_DEBUG', true)"
+	switch index := path.Join(p.public, "index.php"); {
+	case !strings.Contains(p.code(index), debug):
+	case p.own != nil:
+		p.doubt("%s shows errors with their source to every visitor: set YII_DEBUG to false there", index)
+	default:
+		p.decide("Yii for production in the image", index+" is for development")
+		p.patch += p.replaceStep(index, debug, "define('YII_DEBUG', false)") + p.replaceStep(index, "'dev')", "'prod')")
 	}
 }

@@ -210,6 +210,9 @@ func (p *python) commands() {
 		p.dev = append(slices.Clone(p.server), "--reload")
 	case p.object != "":
 		p.server = []string{"gunicorn", "--bind", at, "--threads", "8", p.object}
+		if kind := p.socketWorker(); kind != "" {
+			p.server[3], p.server[4] = "--worker-class", kind
+		}
 		p.dev = []string{"flask", "--app", p.object, "run", "--debug", "--host", "0.0.0.0", "--port", port}
 		if older(find(`==(.*)`, p.list.packages["flask"]), "2.2.3") {
 			p.dev = append(slices.Clone(p.server), "--reload")
@@ -234,6 +237,16 @@ func (p *python) commands() {
 			p.extra = append(p.extra, program)
 		}
 	}
+}
+
+// socketWorker returns the kind of worker that Flask-SocketIO expects of gunicorn; "" for threads.
+func (p *python) socketWorker() string {
+	if !p.list.has("flask-socketio") {
+		return ""
+	}
+	_, kind := p.search(`SocketIO\(.*async_mode *= *["'](\w+)`, ".py")
+	kind = cmp.Or(kind, when(p.list.has("eventlet"), "eventlet"), when(p.list.has("gevent"), "gevent"))
+	return find(`^(eventlet|gevent)$`, kind)
 }
 
 func (p *python) image() error {

@@ -14,13 +14,13 @@ const (
 		`(?:jwt\.(?:sign|encode)|JWT(?:\.|::)encode|\.signWith)\(\s*(?:[$\w.]+|\{[^{}]*\}),`
 	// signing has the words of a source with a use for such a secret.
 	signing = "jwt|jsonwebtoken|securitykey|-session|sessionmiddleware|session::cookie|:sessions|cookieparser|" +
-		"createcookie|cookiestore|cookie.newstore|from flask|installed_apps"
+		"createcookie|cookiestore|cookie.newstore|from flask|installed_apps|cookievalidationkey"
 	// fixedText matches a text that is a whole value, also as bytes.
 	fixedText = `(?:\[\]byte\(|[\w.]*(?:GetBytes|SecretStr|Buffer\.from)\(|new TextEncoder\(\)\.encode\(|\[|b)?` +
 		`(?:"([^"\n]+)"|'([^'\n]+)')(?m: *(?:[,;)\]}#/]|$)|u8|\.(?:getBytes|toByteArray|as_|to_|into|freeze))`
 	// secretName matches the names of such secrets, in lower case and without separators.
 	secretName = `^(?:my|default|app)?(?:(?:jwt|session|cookie|auth|access|refresh|token|hmac|signing)*secrets?` +
-		`(?:(?:or)?key|string|bytes)?|(?:jwt|hmac|signing|(?:jwt|token)sign(?:ing)?)key)$`
+		`(?:(?:or)?key|string|bytes)?|(?:jwt|hmac|signing|cookievalidation|(?:jwt|token)sign(?:ing)?)key)$`
 )
 
 // checkSecrets names the files that have the secret with which the app signs, unless a generated one replaces it.

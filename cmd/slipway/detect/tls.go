@@ -12,6 +12,9 @@ const tlsOption = `(\bssl["']?\]? *(?::|=>?) *)` +
 	`(true\b|["'](?:require|verify)|\{\s*["']?(?:require|rejectUn|sslmode|ca\b)|` +
 	`[\w.]*(?:(?i:prod)\w*|_URL) *(?:\?[^.?]|&&)|[\w.]+ *===? *["']prod)`
 
+// tlsTemplate matches the end of a template for an address that asks for it.
+const tlsTemplate = "[?&]sslmode=require`"
+
 // patchTLS lets the image's copy of JavaScript do without TLS while PGSSLMODE says so. A database outside the rack
 // then needs only another value.
 func (n *node) patchTLS() {
@@ -30,6 +33,10 @@ func (n *node) patchTLS() {
 				steps = append(steps, step)
 			}
 		}
+		if matches(tlsTemplate, text) {
+			const mode = `sslmode=${process.env.PGSSLMODE || "require"}`
+			steps = append(steps, n.replaceStep(name, "sslmode=require`", mode+"`"))
+		}
 		if len(steps) > 0 {
 			n.patch += strings.Join(steps, "")
 			n.plain = append(n.plain, name)
@@ -40,11 +47,11 @@ func (n *node) patchTLS() {
 
 // checkTLS names the other files that ask for it.
 func (l *detector) checkTLS() {
-	const inAddress = `(?i)sslmode["']? *(?:=>|[=:]) *["']?(?:require|verify)|ssl_require=True|useSSL=true`
+	const inAddress = `(?i)ssl ?mode["']? *(?:=>|[=:]) *["']?(?:require|verify)|ssl_require=True|useSSL=true`
 	for name, text := range l.sources(codeEndings...) {
 		asks := matches(inAddress+"|"+tlsOption, text)
 		if slices.Contains(l.plain, name) {
-			asks = strings.Contains(text, "sslmode=require")
+			asks = matches("sslmode=require[^`]", text)
 		}
 		if asks && !l.ownSettings && !strings.HasPrefix(name, "config/deploy") {
 			l.check("%s asks the database for TLS, which those in a rack do not have: remove that", name)
@@ -54,6 +61,18 @@ func (l *detector) checkTLS() {
 	for _, name := range l.settingsFiles() {
 		if l.atStart != "" && matches(`(?i)ssl\w*"? *[:=] *"?(?:true|require)`, l.code(name)) {
 			l.check("%s asks for TLS, which the databases in a rack do not have: remove that", name)
+		}
+	}
+}
+
+// checkRedisTLS names a file that asks Redis for it, whatever its address says.
+func (l *detector) checkRedisTLS() {
+	const asks = `(?m)(?:^\s*|[{,(] *|redis\.)(?:[sS]sl|tls)(?:\.enabled)? *[:=] *(?:[tT]rue\b|\{)`
+	for name, text := range l.sources(codeEndings...) {
+		if hasWord(text, "redis") && !hasWord(text, "rediss:", `rediss"`, "rediss'", "smtp") && inProduction(name) &&
+			matches(asks, withoutDevelopment(text)) {
+			l.check("%s seems to ask Redis for TLS, which it does not have in a rack: remove that", name)
+			return
 		}
 	}
 }

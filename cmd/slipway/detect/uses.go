@@ -24,6 +24,8 @@ type use struct {
 	optional           bool   // a schema of the variables says that the app runs without it
 	signs              bool   // the app signs its own tokens or cookies with it
 	baked              bool   // the build puts its value into the program
+	filled             bool   // the rack knows its value
+	behind             string // the variable that the source prefers wherever it needs this one, as in A || B
 }
 
 // lacksCredential reports whether a variable is for the key of another service, and its default only stands for one.
@@ -63,10 +65,12 @@ var variableReads = []string{
 	`\$\{\?([A-Z][A-Z0-9_]+)\}`, `\$_SERVER\[["']((?:DB|DATABASE|MYSQL|REDIS)_\w+)["']`,
 }
 
-// readUses notes the variables that the sources read. Settings for tests and developers do not count.
+// readUses notes the variables that the sources read. Settings for tests and developers do not count, unless the app
+// loads them on a rack.
 func (l *detector) readUses(endings ...string) {
+	loaded := l.settingsOffPlatform()
 	for name, text := range l.sources(endings...) {
-		if matches(`(?:^|[/.-])(?:test|testing|dev|development|local|seeds?)\.\w+$|`+
+		if name != loaded && matches(`(?:^|[/.-])(?:test|testing|dev|development|local|seeds?)\.\w+$|/env/development/|`+
 			`(?:^|/)(?:scripts?|docs|bin/[^/]*/)/|compose[\w.-]*\.ya?ml$|^config/deploy`, name) {
 			continue
 		}
@@ -82,6 +86,22 @@ func (l *detector) readUses(endings ...string) {
 		l.readGuards(name, text)
 		l.readLists(name, text)
 	}
+}
+
+// settingsOffPlatform returns the settings for development, if an app in Python loads them wherever a variable of
+// another platform is missing.
+func (l *detector) settingsOffPlatform() string {
+	const platform = `["'](WEBSITE_HOSTNAME|DYNO|RENDER|K_SERVICE|GAE_\w+|FLY_APP_NAME)["']`
+	name, module := l.search(`from_object\(["']([\w.]*\b(?:dev|development|local))["']`, ".py")
+	variable, file := find(platform, l.code(name)), strings.ReplaceAll(module, ".", "/")+".py"
+	if file = l.which(file, "*/"+file); variable == "" || file == "" {
+		return ""
+	}
+	if matches(`(?m)^(?:DEBUG = True|SECRET_KEY = ["'])`, l.code(file)) {
+		l.doubt("without %s, %s loads %s, which is not safe in public: make it load the settings for production",
+			variable, name, file)
+	}
+	return file
 }
 
 // unwrapped returns a source in which each call has the name of its variable and the default in one line, also if a
@@ -113,10 +133,11 @@ func (l *detector) readLine(file, line string, branch bool) {
 				continue
 			}
 			if matches(`^["']?[\])]*\s*(?:[!=]=|=[^=]|&&|\?[ .]|\.(?:present|blank|nil|is_ok)\b)`, after) ||
-				matches(`(?:\bif|\bunless|!|Boolean\()[\s(!]*[\w.]*[(\[]?["']?$`, before) {
+				matches(`(?:\bif|\bunless|!|Boolean\(|\bbool\()[\s(!]*[\w.]*[(\[]?["']?$`, before) {
 				continue // it is only tested, or set
 			}
-			u.bare = true
+			first := find(`\b([A-Z][A-Z0-9_]+)["'\])]* *(?:\|\||\?\?|\bor\b) *[\w.]*[(\[]?["']?$`, before)
+			u.behind, u.bare = when(!u.bare || u.behind == first, first), true
 			fails := raises || matches(`(?:environ\[|ENV\.fetch\(|fetch_env!\(|OrThrow\S*\()\s*["']$`, before) ||
 				path.Ext(file) == ".py" && matches(`[^.\w](?:env(?:\.\w+)?|config)\(\s*["']$`, before)
 			fails = fails && !strings.Contains(after, " in os.environ")

@@ -100,7 +100,8 @@ func (l *detector) fillVariables() {
 		if l.pages && !l.isPublic(name) && !u.baked { // only the build can need it
 			u.open = u.bare && (matches(credential, name) || matches(`API`, name) && matches(local, u.example))
 		} else {
-			u.open = !l.fill(name, u) && !l.takeExample(name, u)
+			u.filled = l.fill(name, u)
+			u.open = !u.filled && !l.takeExample(name, u)
 		}
 		switch {
 		case !u.open || strings.HasSuffix(name, "_FILE") && l.reads(strings.TrimSuffix(name, "_FILE")):
@@ -110,6 +111,15 @@ func (l *detector) fillVariables() {
 			others = append(others, name)
 		}
 	}
+	l.nameVariables(needed, others)
+}
+
+// nameVariables writes the checks for the variables that the user has to look at.
+func (l *detector) nameVariables(needed, others []string) {
+	needed = slices.DeleteFunc(slices.Clone(needed), func(name string) bool {
+		first := l.uses[name].behind
+		return l.reads(first) && (l.uses[first].filled || l.env[first].value != "" || slices.Contains(needed, first))
+	})
 	if len(l.sampled) > 0 {
 		l.check("these values are from an example, and may be meant for tests; change those that are in slipway.yml: %s",
 			strings.Join(l.sampled, ", "))
