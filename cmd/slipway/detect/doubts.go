@@ -31,6 +31,9 @@ func (l *detector) checkSource() {
 	l.checkSessions()
 	l.checkSecrets()
 	l.checkOrigins()
+	if name := l.inSource(`AddRedirectToWww|(?m)^PREPEND_WWW = True`); name != "" {
+		l.doubt("%s can send visitors to www. before the host: turn that off, or give the app such a domain", name)
+	}
 	l.checkNeighbours()
 	l.checkNetlify()
 	l.checkSetup()

@@ -66,7 +66,7 @@ func (j *java) gradleVersion() string {
 // buildStage returns the stage that runs a task of Maven or Gradle, without the end of its last line.
 func (j *java) buildStage(version, task string) string {
 	image, command, cache := "maven:3-eclipse-temurin-"+version, "mvn --batch-mode "+task+" -DskipTests", ".m2"
-	if profile := find(`<id>(prod|production)</id>`, j.text); profile != "" {
+	if profile := find(`<id>(prod|production)</id>`, j.text+j.code(j.file)); profile != "" {
 		j.decide("the profile "+profile+" of Maven", j.file)
 		command += " -P" + profile
 	}

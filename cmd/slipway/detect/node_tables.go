@@ -132,6 +132,7 @@ func (n *node) migrationScript(p packageJSON) (found string) {
 // onlyAddsTables reports whether a command runs a script that adds the missing tables, and changes no rows.
 func (n *node) onlyAddsTables(p packageJSON, command string) bool {
 	file := p.in(find(`^(?:node|tsx|bun|ts-node) (\S+)$`, command))
+	file = n.which(file+".[jt]s", file)
 	return matches(`(?i)create table if not`, n.code(file)) && n.standsAlone(file) &&
 		!matches(`(?i)drop |insert |delete from|truncate|create database|unlink`, n.code(file))
 }

@@ -84,7 +84,7 @@ func (p *python) needs() {
 		path.Ext(p.list.file) == ".txt" {
 		p.check("pip cannot install this line of %s in the image: %s", p.list.file, line)
 	}
-	if p.list.hasAny("torch", "tensorflow", "transformers", "sentence-transformers", "spacy") {
+	if p.list.hasAny("torch", "tensorflow", "transformers", "sentence-transformers", "spacy", "faster-whisper") {
 		p.web.Memory = 2048
 	}
 	if p.manage != "" {
@@ -282,7 +282,7 @@ func (p *python) image() error {
 		build = p.linkData(".py")
 	}
 	p.Dockerfile = fmt.Sprintf("FROM python:%s AS base\nWORKDIR /app\nENV %s\n%s%s\nFROM base AS development\nCMD %s\n\n"+
-		"FROM base\n%sUSER 1000\nCMD %s\n", version+when(!p.list.compiles(version, p.read(p.list.file)), "-slim"), env,
+		"FROM base\n%sUSER 1000\nCMD %s\n", p.list.tag(version, p.read(p.list.file)), env,
 		p.list.libraries(), install,
 		list(p.dev), build+writable+p.ownVolumes("1000"), list(p.server))
 	command, _ := p.webCommand()

@@ -45,6 +45,10 @@ func (p *python) alchemy() {
 	}
 	switch dir := path.Dir(p.which("migrations/versions", "*/migrations/versions")); {
 	case p.ownTables:
+	case p.migrationsOnlyAlter():
+		p.ownTables = true
+		p.check("the first migration expects tables, so none is run: once the app has made them, mark them with " +
+			"alembic stamp head, and add hooks: {before-promote: alembic upgrade head} to web in slipway.yml")
 	case p.list.has("flask-migrate") && dir != "." && p.object != "":
 		p.set("FLASK_APP", strings.TrimSuffix(p.object, "()"), from)
 		p.migrate("flask db upgrade"+when(dir != "migrations", " --directory "+commandLine([]string{dir})), dir)
@@ -58,6 +62,14 @@ func (p *python) alchemy() {
 			strings.TrimSuffix(app, "()"), app),
 			"Flask-SQLAlchemy without migrations") // it only adds tables that are missing
 	}
+}
+
+// migrationsOnlyAlter reports whether the app makes its tables itself, and its migrations fail on a new database.
+func (p *python) migrationsOnlyAlter() bool {
+	name, _ := p.search(`(?m)^down_revision\b.*= None`, ".py")
+	up := find(`(?s)def upgrade(.*?)(?:def downgrade|$)`, p.code(name))
+	return matches(`op\.(?:add|alter|drop)_column`, up) && !matches(`create_table|execute`, up) &&
+		p.mentions(`create_all\(`, ".py")
 }
 
 // pointAlembic gives Alembic the address of the database, if it takes only the one in alembic.ini.

@@ -60,6 +60,10 @@ func (r *ruby) railsMail(production string) {
 		r.check("the app sends mail (%s): set config.action_mailer.smtp_settings in config/environments/production.rb",
 			name)
 	}
+	if host := find(`\bhost(?::| =>?) *["']([\w.-]+)["']`, production); name != "" && host != "" &&
+		strings.Contains(production, "default_url_options") {
+		r.check("links in mail lead to %s: put the domain of the app into config/environments/production.rb", host)
+	}
 }
 
 // databaseFile returns config/database.yml, or the sample that each developer makes it from.

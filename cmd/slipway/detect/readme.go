@@ -50,6 +50,9 @@ func (l *detector) readmeDocker() {
 		for _, dir := range findAll(`\s(?:-v|--volume)[ =]\S+?:(/[\w./-]+)`, line) {
 			l.run.mount(dir, from)
 		}
+		for _, found := range compiled(`\s(?:-e|--env)[ =]["']?(\w+)=["']?(/[\w./-]+)`).FindAllStringSubmatch(line, -1) {
+			l.run.paths = append(l.run.paths, [3]string{found[1], found[2], from})
+		}
 	}
 }
 

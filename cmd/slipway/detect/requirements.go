@@ -174,6 +174,12 @@ func (l *detector) pythonVersion(r *requirements) string {
 	return fmt.Sprint("3.", minor)
 }
 
+// tag returns that of the base image. Debian 13 refuses libraries with an executable stack, as old ctranslate2 has.
+func (r *requirements) tag(version, text string) string {
+	return version + when(!r.compiles(version, text), "-slim") +
+		when(older(find(`==(.*)`, r.packages["ctranslate2"]), "4.6"), "-bookworm")
+}
+
 // compiles reports whether pip may have to build a package. The full image has the compilers and libraries for that.
 // An old version of Python says that the packages are old, and Debian may no longer serve its release.
 func (r *requirements) compiles(version, text string) bool {

@@ -83,7 +83,8 @@ func hasWord(text string, words ...string) bool {
 
 // withoutForeign returns a text without the names of secrets that belong to a login at another service.
 func withoutForeign(text string) string {
-	const foreign = `(?i:stripe|captcha|aws|\bs3|minio|oauth|client[_-]?id|access[_-]?key)[^;}\n]*(?:\n[ \t"']*)?\bsecret`
+	const foreign = `(?i:stripe|captcha|aws|\bs3|sqs|minio|oauth|client[_-]?id|access[_-]?key)` +
+		`[^;}\n]*(?:\n[ \t"']*)?\bsecret`
 	if !strings.Contains(text, "secret") {
 		return text
 	}

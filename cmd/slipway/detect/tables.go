@@ -142,8 +142,9 @@ func (l *detector) makesTables() bool {
 
 // standsAlone reports whether a file is a script for the database that no other source loads.
 func (l *detector) standsAlone(name string) bool {
+	const named = `(?i)migrat|seed|setup|^schema$|init[_-]?(?:db|database)|db[_-]?init|create[_-]?(?:db|tables)`
 	stem := strings.TrimSuffix(path.Base(name), path.Ext(name))
-	if !matches(`(?i)migrat|seed|setup|init[_-]?(?:db|database)|db[_-]?init|create[_-]?(?:db|tables)`, stem) ||
+	if !matches(named, stem) ||
 		!matches(`\.(?:py|[cm]?[jt]s)$`, name) {
 		return false
 	}

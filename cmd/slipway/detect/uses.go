@@ -122,8 +122,13 @@ func (l *detector) readLine(file, line string, branch bool) {
 			u.signs = u.signs || matches(`jwt\.(?:sign|verify|encode|decode)\(|SignedString\(|cookieParser\(|`+
 				`app\.secret_key *=|\[.SECRET_KEY.\] *=|`+
 				`NewCookieStore\(`, before)
+			if admits(line[at[2]:at[3]], before, after) {
+				u.bare, u.strict = true, true
+				continue
+			}
 			const orElse = `^(?:["']\s*,\s*(?:default\s*=\s*)?|["']?[\])]*(?: as \w+)?[\s)]*(?:\|\||\?\?|\?:|or\b|\{|\.unwrap_or\w*\()\s*)`
-			raises := matches(`^["']\)\s*(?:\|\|\s*(?:raise|$)|\.expect|\.unwrap\(\)|\?)`, after)
+			raises := matches(`^["']\)\s*(?:\|\|\s*(?:raise|$)|\.expect|\.unwrap\(\))`, after) ||
+				path.Ext(file) == ".rs" && strings.HasPrefix(after, `")?`)
 			if !raises && (matches(orElse, after) && !matches(`^["'],\s*cast=[^,]*$`, after) || matches(`(?i)default`, after)) {
 				u.blank = u.blank || matches(orElse+`(?:""|'')`, after)
 				u.nearby = u.nearby || matches(orElse+`f?.https?://(?:`+local+`)`, after)
@@ -145,6 +150,15 @@ func (l *detector) readLine(file, line string, branch bool) {
 				(settings || path.Base(file) == "main.rs" || line[0] != ' ' && line[0] != '\t')
 		}
 	}
+}
+
+// admits reports whether a line compares a password in a variable with another value, without a default or a test for
+// it. If it is not set, a request that has none may pass.
+func admits(name, before, after string) bool {
+	const read, end = `[\w.]*[(\[]?["']?$`, `^(?:["'][\])])?`
+	return matches(`(?:KEY|SECRET|TOKEN|PASS(?:WORD)?)$`, name) && strings.Count(before+name+after, name) == 1 &&
+		(matches(`[\w\])] *[!=]==? *`+read, before) && matches(end+`\s*(?:[):;{]|$)`, after) ||
+			matches(end+` *[!=]==? *(?:req|request|params|password|token)\b`, after))
 }
 
 // readGuards notes the variables without which a file gives up, and those that it reads by a constant or an option.
