@@ -16,7 +16,7 @@ const tlsOption = `(\bssl["']?\]? *(?::|=>?) *)` +
 const tlsTemplate = "[?&]sslmode=require`"
 
 // patchTLS lets the image's copy of JavaScript do without TLS while PGSSLMODE says so. A database outside the rack
-// then needs only another value.
+// must not lose its TLS unnoticed, so a check says this.
 func (n *node) patchTLS() {
 	if !n.databaseIs("postgres") {
 		return
@@ -41,6 +41,8 @@ func (n *node) patchTLS() {
 			n.patch += strings.Join(steps, "")
 			n.plain = append(n.plain, name)
 			n.set("PGSSLMODE", "disable", name+" asks for TLS, which the databases in a rack do not have")
+			n.check("%s does without TLS to PostgreSQL in the image: for a database outside the rack, remove PGSSLMODE "+
+				"from slipway.yml", name)
 		}
 	}
 }
