@@ -97,7 +97,7 @@ func exports(t *testing.T, r *rack, rows *bench.Report, app string) {
 	var ours, plain, outside []time.Duration
 	var growth []float64
 	const dumps = `PGPASSWORD="$POSTGRES_PASSWORD" pg_dump --no-owner --no-acl -h 127.0.0.1 -U app app`
-	for i := range 3 {
+	for i := range 15 {
 		// From now on the kernel counts the most memory anew (proc(5), clear_refs).
 		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0); err != nil {
 			t.Fatal(err)
@@ -117,7 +117,7 @@ func exports(t *testing.T, r *rack, rows *bench.Report, app string) {
 		t.Fatal(err)
 	}
 	rows.Add("export", bench.Median(ours).Seconds(), "s", "pg_dump in the container, to a file", bench.Median(plain).Seconds(), fmt.Sprintf(
-		"%d MB of a postgres by CLI, to a file; median of 3 in turns; limit 1.3 times", dump.Size()/1e6))
+		"%d MB of a postgres by CLI, to a file; median of 15 in turns; limit 1.2 times", dump.Size()/1e6))
 	rows.Add("export_by_ctr", bench.Median(ours).Seconds(), "s", "ctr exec of pg_dump, to a file outside", bench.Median(outside).Seconds(),
 		"the same; ctr has no network, no encryption and no rack between the container and the file")
 	rows.Add("export_rss_growth_mb", bench.Median(growth), "MB", "limit", 32, "by how much slipwayd dev, server and agent, grew at most in an export of the row above")
