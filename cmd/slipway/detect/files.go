@@ -22,7 +22,8 @@ const (
 type directory struct {
 	files fs.FS
 	texts map[string]string
-	names []string // of the sources, those near the root first
+	codes map[string]string // the texts without comments
+	names []string          // of the sources, those near the root first
 	// scope has the directories whose sources count; none for all.
 	scope []string
 }
@@ -42,23 +43,30 @@ func (d *directory) read(name string) string {
 }
 
 // code returns texts without the lines that are comments.
-func (d *directory) code(names ...string) string {
-	var b strings.Builder
+func (d *directory) code(names ...string) (all string) {
 	for _, name := range names {
-		text := d.read(name)
-		if path.Ext(name) == ".py" {
-			text = compiled(`(?ms)^\s*""".*?"""$`).ReplaceAllString(text, "")
+		if _, known := d.codes[name]; !known {
+			d.codes[name] = withoutComments(name, d.read(name))
 		}
-		if path.Ext(name) == ".rs" {
-			text = compiled(`(?s)#\[cfg\(test\)\]\s*mod \w+ \{.*`).ReplaceAllString(text, "")
-		}
-		for line := range strings.Lines(text) {
-			start := strings.TrimSpace(line)
-			comment := strings.HasPrefix(start, "#") && !strings.HasPrefix(start, "#[") ||
-				strings.HasPrefix(start, "//") || strings.HasPrefix(start, "* ") || strings.HasPrefix(start, "/*")
-			if !comment {
-				b.WriteString(strings.TrimSuffix(line, "\n") + "\n")
-			}
+		all += d.codes[name]
+	}
+	return all
+}
+
+func withoutComments(name, text string) string {
+	switch path.Ext(name) {
+	case ".py":
+		text = compiled(`(?ms)^\s*""".*?"""$`).ReplaceAllString(text, "")
+	case ".rs":
+		text = compiled(`(?s)#\[cfg\(test\)\]\s*mod \w+ \{.*`).ReplaceAllString(text, "")
+	}
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		start := strings.TrimSpace(line)
+		comment := strings.HasPrefix(start, "#") && !strings.HasPrefix(start, "#[") ||
+			strings.HasPrefix(start, "//") || strings.HasPrefix(start, "* ") || strings.HasPrefix(start, "/*")
+		if !comment {
+			b.WriteString(strings.TrimSuffix(line, "\n") + "\n")
 		}
 	}
 	return b.String()

@@ -3,6 +3,7 @@ package detect
 import (
 	"cmp"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,19 +13,47 @@ import (
 // patterns has the regular expressions that were used. There are hundreds, and other commands must not pay for them.
 var patterns sync.Map
 
-func compiled(pattern string) *regexp.Regexp {
-	known, ok := patterns.Load(pattern)
-	if !ok {
-		known, _ = patterns.LoadOrStore(pattern, regexp.MustCompile(pattern))
-	}
-	return known.(*regexp.Regexp) //nolint:forcetypeassert // nothing else is stored
+// expression is a pattern in the two forms in which it is used.
+type expression struct {
+	compiled *regexp.Regexp
+	tree     *syntax.Regexp
 }
 
-func matches(pattern, text string) bool { return compiled(pattern).MatchString(text) }
+func parse(pattern string) expression {
+	tree, _ := syntax.Parse(pattern, syntax.Perl) // MustCompile has the same error
+	return expression{regexp.MustCompile(pattern), tree}
+}
+
+// parsed is parse, once for each pattern.
+func parsed(pattern string) expression {
+	known, ok := patterns.Load(pattern)
+	if !ok {
+		known, _ = patterns.LoadOrStore(pattern, parse(pattern))
+	}
+	return known.(expression) //nolint:forcetypeassert // nothing else is stored
+}
+
+func compiled(pattern string) *regexp.Regexp { return parsed(pattern).compiled }
+
+// shortText is the length from which it pays to look for the literals of a pattern first.
+const shortText = 200
+
+func (e expression) mayMatch(text string) bool {
+	return len(text) < shortText || (&haystack{text: text}).mayMatch(e.tree)
+}
+
+func matches(pattern, text string) bool {
+	e := parsed(pattern)
+	return e.mayMatch(text) && e.compiled.MatchString(text)
+}
 
 // find returns the first group of the first match that is not empty.
 func find(pattern, text string) string {
-	if found := compiled(pattern).FindStringSubmatch(text); found != nil {
+	e := parsed(pattern)
+	if !e.mayMatch(text) {
+		return ""
+	}
+	if found := e.compiled.FindStringSubmatch(text); found != nil {
 		return cmp.Or(found[1:]...)
 	}
 	return ""
@@ -32,7 +61,11 @@ func find(pattern, text string) string {
 
 // findAll returns what find does, for each match.
 func findAll(pattern, text string) (all []string) {
-	for _, found := range compiled(pattern).FindAllStringSubmatch(text, -1) {
+	e := parsed(pattern)
+	if !e.mayMatch(text) {
+		return nil
+	}
+	for _, found := range e.compiled.FindAllStringSubmatch(text, -1) {
 		all = append(all, cmp.Or(found[1:]...))
 	}
 	return all

@@ -171,7 +171,8 @@ type stack interface {
 
 func newDetector(files fs.FS, o Options) *detector {
 	return &detector{
-		directory: directory{files: files, texts: map[string]string{}}, Options: o, web: Service{Name: "web"},
+		directory: directory{files: files, texts: map[string]string{}, codes: map[string]string{}},
+		Options:   o, web: Service{Name: "web"},
 		ignore: []string{".git", ".env", ".env.*", "*.log"}, env: map[string]variable{}, uses: map[string]*use{},
 		workdir: "/app", origin: ".",
 	}

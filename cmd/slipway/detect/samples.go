@@ -33,6 +33,7 @@ func (l *detector) copySamples() {
 		root := "/" + l.sourceDir() + "/"
 		l.patch += "RUN cp " + commandLine([]string{root + sample, root + name}) + "\n"
 		l.names, l.texts[name], l.texts[sample] = append(l.names, name), l.read(sample), ""
+		clear(l.codes)
 		l.decide(name+" in the image", sample)
 	}
 }
