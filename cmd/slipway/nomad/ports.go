@@ -21,6 +21,8 @@ type port struct {
 	to, static int64 // in the container, and on the node
 	chosen     bool  // the process must read its number from a variable
 	owner      *task
+	declarer   *task // if the port is among the resources of a task; other tasks may have one with the same label
+	mapping    *node // where to is written
 }
 
 // variable returns the label as it is in the names of variables.
@@ -36,8 +38,9 @@ func (c *converter) findPorts(g *group) {
 			mode.leave("each process has an address in the network of the rack")
 		}
 		for _, n := range network.all("port") {
-			p := &port{node: n, owner: owner, static: c.number(n.get("static"), 0, 65535, 0)}
-			p.to = cmp.Or(max(0, c.number(n.get("to"), -1, 65535, 0)), p.static)
+			p := &port{node: n, owner: owner, declarer: owner, mapping: n.get("to"),
+				static: c.number(n.get("static"), 0, 65535, 0)}
+			p.to = cmp.Or(max(0, c.number(p.mapping, -1, 65535, 0)), p.static)
 			g.ports = append(g.ports, p)
 		}
 	}
@@ -45,15 +48,15 @@ func (c *converter) findPorts(g *group) {
 	for _, t := range slices.Backward(g.tasks) {
 		add(t.node.block("resources").block("network"), t)
 		for _, n := range t.config.get("ports").items() {
-			if p := g.port(c.text(n)); p != nil {
+			if p := t.port(c.text(n)); p != nil {
 				p.owner = t
 			} else {
 				n.leave("its group has no such port")
 			}
 		}
 		for _, n := range t.config.block("port_map").entries() {
-			if p := g.port(n.name); p != nil {
-				p.to, p.owner = c.number(n, 1, 65535, p.to), t
+			if p := t.port(n.name); p != nil {
+				p.to, p.mapping, p.owner = c.number(n, 1, 65535, p.to), n, t
 			}
 		}
 	}
@@ -82,17 +85,31 @@ func (g *group) guessOwners() {
 	}
 }
 
-// port returns the port with a label, or nil.
-func (g *group) port(label string) *port {
-	if i := slices.IndexFunc(g.ports, func(p *port) bool { return p.label == label }); i >= 0 {
-		return g.ports[i]
+// ports returns those that a task can name: first its own, and then those of its group.
+func (t *task) ports() (all []*port) {
+	for _, declarer := range []*task{t, nil} {
+		for _, p := range t.group.ports {
+			if p.declarer == declarer {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
+
+// port returns the port that a label means in a task, or nil.
+func (t *task) port(label string) *port {
+	for _, p := range t.ports() {
+		if p.label == label {
+			return p
+		}
 	}
 	return nil
 }
 
 // portValue returns a variable of Nomad about a port.
 func (t *task) portValue(name string) (string, bool) {
-	for _, p := range t.group.ports {
+	for _, p := range t.ports() {
 		host := p.owner.name
 		if p.owner == t {
 			host = anyAddress
@@ -113,7 +130,7 @@ func (t *task) portValue(name string) (string, bool) {
 
 // portIn returns the port that an attribute names by its label or its number, or nil. It does not take the attribute.
 func (t *task) portIn(n *node) *port {
-	if p := t.group.port(t.peek(n)); p != nil {
+	if p := t.port(t.peek(n)); p != nil {
 		return p
 	}
 	if number, err := strconv.ParseUint(t.peek(n), 10, 16); err == nil && number > 0 {
@@ -127,7 +144,7 @@ func (t *task) services() []*node {
 	all := t.node.all("service")
 	for _, n := range t.group.entries() {
 		owner := t.group.tasks[0]
-		if p := t.group.port(t.peek(n.get("port"))); p != nil {
+		if p := owner.port(t.peek(n.get("port"))); p != nil {
 			owner = p.owner
 		}
 		if n.name == "service" && n.is(block) && owner == t {
@@ -208,7 +225,7 @@ func (t *task) writePorts(main int64) {
 		}
 		network.leave("a port is in the network of the rack")
 		if p.to != main && t.kind == "system" { // whose ports would be opened on the node
-			p.get("to").ignore("other services reach all ports of a process")
+			p.mapping.ignore("other services reach all ports of a process")
 		} else if p.to != main {
 			others = appendNew(others, fmt.Sprint(p.to))
 		}

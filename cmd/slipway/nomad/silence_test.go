@@ -27,7 +27,9 @@ type edit struct {
 // edits returns one for each value in a body.
 func edits(b *hclsyntax.Body) (all []edit) {
 	for _, a := range b.Attributes {
-		all = append(all, editsOf(a.Expr)...)
+		if a.Name != "labels" || b.Attributes["for_each"] == nil { // the label of a block is no value, also of a dynamic one
+			all = append(all, editsOf(a.Expr)...)
+		}
 	}
 	for _, child := range b.Blocks {
 		sayNothing := []string{"env", "meta", "resources", "network", "config", "service", "update", "parameterized",
@@ -65,7 +67,7 @@ func editsOf(x hclsyntax.Expression) (all []edit) {
 	case v.Type() == cty.Number:
 		e.to = []string{"7", "77", "7777"}
 	case v.Type() == cty.String:
-		if _, err := time.ParseDuration(v.AsString()); err == nil {
+		if _, err := time.ParseDuration(v.AsString()); err == nil && v.AsString() != "0" {
 			e.to, e.word = []string{`"77s"`, "77"}, false
 		} else {
 			e.to, e.word = []string{`"other"`, `"true"`, `"OTHER=1"`}, true
