@@ -56,6 +56,7 @@ func (c *converter) findPorts(g *group) {
 		}
 		for _, n := range t.config.block("port_map").entries() {
 			if p := t.port(n.name); p != nil {
+				p.mapping.ignore("port_map has the number")
 				p.to, p.mapping, p.owner = c.number(n, 1, 65535, p.to), n, t
 			}
 		}

@@ -40,8 +40,12 @@ func TestTasksMayGiveTheirPortsTheSameLabel(t *testing.T) {
 
 func TestAMappingWithoutEffectIsNamed(t *testing.T) {
 	task := strings.Replace(taskWithPort("site", 80, 3000), "${NOMAD_PORT_main}", "a", 1)
-	f := File{"job.hcl", "job \"j\" {\ntype = \"system\"\ngroup \"g\" {\n" + task + "}\n}\n"}
-	if lost, _ := silent(f, given, mustRead(t, f, given)); len(lost) > 0 {
-		t.Errorf("lost: %q", lost)
+	for kind, task := range map[string]string{
+		"system": task, "service": strings.Replace(task, "static = 80", "to = 4000", 1),
+	} {
+		f := File{"job.hcl", fmt.Sprintf("job \"j\" {\ntype = %q\ngroup \"g\" {\n%s}\n}\n", kind, task)}
+		if lost, _ := silent(f, given, mustRead(t, f, given)); len(lost) > 0 {
+			t.Errorf("a %s job loses %q", kind, lost)
+		}
 	}
 }
