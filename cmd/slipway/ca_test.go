@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"slipway/api"
 	"slipway/api/client"
 	"slipway/api/machine"
 	"slipway/cmd/slipway/shell"
@@ -81,18 +82,31 @@ func TestRotateAuthority(t *testing.T) {
 	}
 	// --wait also follows a replacement that an earlier command has begun.
 	said := &whenItWaits{do: func() {
-		for a := range r.store.View().Authorities() {
-			if a.Active {
-				continue
-			}
-			if res, err := r.store.Propose(t.Context(), state.Entry{At: time.Now(), Actor: "rack", Command: state.RemoveAuthority{Fingerprint: a.Fingerprint}}); err != nil || res.Err != nil {
-				t.Error(err, res.Err)
+		// The rack lets the new CA sign at any moment, but only once.
+		if r.removeIdleAuthority(t) != nil {
+			if err := r.removeIdleAuthority(t); err != nil {
+				t.Error(err)
 			}
 		}
 	}}
 	if code := run(t.Context(), []string{"rack", "ca", "rotate", "--wait"}, strings.NewReader(""), said, said, []string{"SLIPWAY_CONFIG=" + conf}); code != 0 || strings.Contains(said.String(), "Adding") {
 		t.Errorf("exit code %d:\n%s", code, said)
 	}
+}
+
+// removeIdleAuthority removes the CA that does not sign, which ends a replacement.
+func (r *testRack) removeIdleAuthority(t *testing.T) *api.Error {
+	t.Helper()
+	for a := range r.store.View().Authorities() {
+		if !a.Active {
+			res, err := r.store.Propose(t.Context(), state.Entry{At: time.Now(), Actor: "rack", Command: state.RemoveAuthority{Fingerprint: a.Fingerprint}})
+			if err != nil {
+				t.Error(err)
+			}
+			return res.Err
+		}
+	}
+	return nil
 }
 
 // whenItWaits keeps what a command prints, and does something once when it says that it waits.

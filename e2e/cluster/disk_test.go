@@ -116,9 +116,6 @@ func TestTheDiskOfANodeFills(t *testing.T) {
 	r.Slipway("exec", "web", "-a", "shop", "--", "/testapp", "fill", "/large")
 	r.says("why -a shop "+string(web), "the disk of its node is", "outside of volumes")
 	r.only("shop", web)
-	if now := r.only("store", ""); now != database {
-		t.Errorf("the database was replaced by %s", now)
-	}
 
 	r.Await("room", time.Minute, func() (string, bool) {
 		n, err := r.Node(t.Context(), "node1")
@@ -129,6 +126,13 @@ func TestTheDiskOfANodeFills(t *testing.T) {
 	r.says("metrics --rack-wide --json --query slipway_node_disk_free_bytes/slipway_node_disk_bytes<0.1", "node1")
 	r.Must("scale", "web", "--count", "2", "--wait=false", "-a", "shop")
 	r.says("explain web -a shop", "short of free disk space")
+	// Postgres ends by itself if it needs a file for its WAL while the disk is full. The rack must not end it.
+	if now := r.only("store", ""); now != database {
+		if why := r.Must("why", "-a", "store", string(database)); strings.Contains(why, "the disk of its node is") {
+			t.Errorf("the rack has ended the database:\n%s", why)
+		}
+		database = now
+	}
 	r.Must("ps", "stop", string(database), "-a", "store")
 	r.only("store", database)
 
