@@ -3,11 +3,11 @@ package api
 import (
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // probedPort matches the port in the target of a probe.
-var probedPort = lazy.MustCompile(`:([0-9]+)(?:/|$)`)
+var probedPort = pattern.New(`:([0-9]+)(?:/|$)`)
 
 // PortHint says what to change if a process listens on another port than the one that is checked, or only inside of its
 // container: the most common reasons for a process that runs and does not answer.

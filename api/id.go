@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // The typed names and IDs. Users choose names. The server that proposes a command generates IDs. Neither is ever
@@ -72,7 +72,7 @@ func (k *ServiceKey) UnmarshalText(b []byte) error {
 // NameMax is the longest app or service name in bytes. Both become DNS labels.
 const NameMax = 63
 
-var nameRule = lazy.MustCompile(`^[a-z][a-z0-9-]*$`)
+var nameRule = pattern.New(`^[a-z][a-z0-9-]*$`)
 
 // CheckName reports why s cannot name an object of the given kind ("app", "service"), or nil.
 func CheckName(kind, s string) error {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // SharedImage is an image in the rack that belongs to no app. Builds use it with FROM, and services with image.
@@ -15,8 +15,8 @@ type SharedImage struct {
 }
 
 var (
-	sharedRepository = lazy.MustCompile(`^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*)+$`)
-	imageTag         = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	sharedRepository = pattern.New(`^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*)+$`)
+	imageTag         = pattern.New(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 )
 
 // SharedName returns the repository and tag in the rack's registry for an image name that builds use: golang:1.26 is

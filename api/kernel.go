@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Ulimit is a resource limit of each process in a container, as `ulimit` shows it.
@@ -29,12 +29,12 @@ func UlimitNames() []string {
 }
 
 var (
-	sysctlName = lazy.MustCompile(`^[a-z0-9_]+(\.[a-z0-9_-]+)+$`)
+	sysctlName = pattern.New(`^[a-z0-9_]+(\.[a-z0-9_-]+)+$`)
 	// ipcSysctl matches the settings of a container's namespace for IPC.
-	ipcSysctl = lazy.MustCompile(`^(kernel\.(shm(all|max|mni|_rmid_forced)|msg(max|mnb|mni)|sem)|fs\.mqueue\..*)$`)
+	ipcSysctl = pattern.New(`^(kernel\.(shm(all|max|mni|_rmid_forced)|msg(max|mnb|mni)|sem)|fs\.mqueue\..*)$`)
 	// socketSysctl matches the settings of its network that concern only its own sockets. With others, such as
 	// forwarding and proxy_arp, it could answer for the addresses of its neighbours.
-	socketSysctl = lazy.MustCompile(`^net\.(core\.somaxconn|unix\.max_dgram_qlen|ipv6\.conf\.[^.]+\.disable_ipv6|` +
+	socketSysctl = pattern.New(`^net\.(core\.somaxconn|unix\.max_dgram_qlen|ipv6\.conf\.[^.]+\.disable_ipv6|` +
 		`ipv4\.((tcp|udp)_[^.]+|ip_local_(port_range|reserved_ports)|ip_unprivileged_port_start|ping_group_range|` +
 		`conf\.[^.]+\.src_valid_mark))$`)
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Registry is an image registry outside the rack that builds pull from with a login. Its password is never shown.
@@ -32,9 +32,9 @@ type PullLogin struct {
 const dockerHub = "docker.io"
 
 var (
-	registryRule = lazy.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*(:[1-9][0-9]{0,4})?$`)
-	hubRule      = lazy.MustCompile(`^(index\.|registry-1\.|registry\.|hub\.|www\.)?docker\.io(:443)?$`)
-	versionPath  = lazy.MustCompile(`/v[12]$`)
+	registryRule = pattern.New(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*(:[1-9][0-9]{0,4})?$`)
+	hubRule      = pattern.New(`^(index\.|registry-1\.|registry\.|hub\.|www\.)?docker\.io(:443)?$`)
+	versionPath  = pattern.New(`/v[12]$`)
 )
 
 // RegistryServer returns the name of a registry as it is used in image names. Users may give it as a URL.

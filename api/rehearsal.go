@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // RehearsalStatus is the status of a rehearsal.
@@ -168,7 +168,7 @@ func (r RehearsalRole) Describe() string {
 }
 
 // resourceHost matches a host name that begins with the service of a resource, and the character before it.
-var resourceHost = lazy.MustCompile(`(?i)(^|[^a-z0-9.-])(resource-[a-z0-9-]+)((?:\.[a-z0-9-]+)*)`)
+var resourceHost = pattern.New(`(?i)(^|[^a-z0-9.-])(resource-[a-z0-9-]+)((?:\.[a-z0-9-]+)*)`)
 
 // ReplaceResourceHosts replaces the host names of resources in a text for a process of app: resource-db, and
 // resource-db.shop with or without more labels. It keeps those for which with returns "".

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
 
 // loosePair matches "KEY: default" and "KEY = default", which are probably meant as KEY=default.
-var loosePair = lazy.MustCompile(`^([A-Za-z_][A-Za-z0-9_.-]*)(?: *: +| += *)(.*)$`)
+var loosePair = pattern.New(`^([A-Za-z_][A-Za-z0-9_.-]*)(?: *: +| += *)(.*)$`)
 
 // EnvEntry declares one variable of a service.
 type EnvEntry struct {

@@ -9,7 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/hostname"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -26,7 +26,7 @@ const (
 )
 
 // tokenRule is the form of methods and of the names of headers (RFC 9110 §5.6.2).
-var tokenRule = lazy.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
+var tokenRule = pattern.New("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 
 func isToken(s string) bool { return len(s) <= 100 && tokenRule.MatchString(s) }
 

@@ -8,7 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/links"
 	"slipway/manifest/values"
@@ -42,7 +42,7 @@ func newVariables(m *Manifest, root *tree.Node) variables {
 }
 
 // rackName matches the names that the rack may have a value for.
-var rackName = lazy.MustCompile(`^(?:SERVICE_(URL|HOST)(?:_(\w+))?|(\w+)_(URL|USER|PASS|HOST|PORT|NAME))$`)
+var rackName = pattern.New(`^(?:SERVICE_(URL|HOST)(?:_(\w+))?|(\w+)_(URL|USER|PASS|HOST|PORT|NAME))$`)
 
 // fillFor makes a service the one that is being read, and fills the values at or below n for it.
 func (l *loader) fillFor(service string, n *tree.Node) {
@@ -234,7 +234,7 @@ func (l *loader) whyEmpty(n *tree.Node, name string) string {
 }
 
 // composeEscape matches $$NAME.
-var composeEscape = lazy.MustCompile(`\$\$([A-Za-z_]\w{0,63})`)
+var composeEscape = pattern.New(`\$\$([A-Za-z_]\w{0,63})`)
 
 // checkDollars warns about $$NAME in the commands of a service.
 func (l *loader) checkDollars(service *tree.Node) {

@@ -8,7 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/values"
 )
 
@@ -23,7 +23,7 @@ var originOptions = []string{
 // among the options of the release.
 const importPassword = "masterUserPassword"
 
-var databaseName = lazy.MustCompile(`^[a-z][a-z0-9-]*$`)
+var databaseName = pattern.New(`^[a-z][a-z0-9-]*$`)
 
 // Origins returns the options that say where the data of a resource come from, as the manifest spells them.
 func (r *Resource) Origins() (names []string) {

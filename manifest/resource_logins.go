@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/links"
 	"slipway/manifest/tools"
 )
@@ -67,7 +67,7 @@ func (r Renewal) Values(values map[string]string) map[string]string {
 }
 
 // passwordVariable matches the name of a variable with a password, after which that of its user is named.
-var passwordVariable = lazy.MustCompile(`^(.*)(?:PASSWORD|PASS|PWD)$`)
+var passwordVariable = pattern.New(`^(.*)(?:PASSWORD|PASS|PWD)$`)
 
 // Env returns the environment of a service with the present login. Beside DB_PASS or DB_PASSWORD, the user is in
 // DB_USER or DB_USERNAME. resources are the links of the service that lead to the resource.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -19,7 +19,7 @@ var loginKeys = map[string][]string{
 }
 
 // loginName matches the names of users and databases that need no escape in the entrypoints of images.
-var loginName = lazy.MustCompile(`^\w[\w.-]*$`)
+var loginName = pattern.New(`^\w[\w.-]*$`)
 
 // serverDatabases belong to the servers. Backups leave them out.
 var serverDatabases = []string{"template0", "template1", "mysql", "sys", "information_schema", "performance_schema"}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/mounts"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
@@ -25,9 +25,9 @@ func (l *loader) checkServerKeys(r *Resource) {
 // loginVariable matches the variables of images that the login fills, and placeVariable those that would move a server
 // or its data.
 var (
-	loginVariable = lazy.MustCompile(`^(POSTGRES_(USER|PASSWORD|DB)|REDISCLI_AUTH|(MYSQL|MARIADB)_(USER|DATABASE|` +
+	loginVariable = pattern.New(`^(POSTGRES_(USER|PASSWORD|DB)|REDISCLI_AUTH|(MYSQL|MARIADB)_(USER|DATABASE|` +
 		`(ROOT_)?PASSWORD(_HASH)?|RANDOM_ROOT_PASSWORD|ONETIME_PASSWORD|ALLOW_EMPTY_(ROOT_)?PASSWORD))(_FILE)?$`)
-	placeVariable = lazy.MustCompile(`^(PGDATA|PGPORT|PGHOST|POSTGRES_INITDB_WALDIR|MYSQL_TCP_PORT|RESOURCE_HOST)$`)
+	placeVariable = pattern.New(`^(PGDATA|PGPORT|PGHOST|POSTGRES_INITDB_WALDIR|MYSQL_TCP_PORT|RESOURCE_HOST)$`)
 )
 
 // serverEnvironment adds the variables of the manifest to those of a resource. Unlike with services, KEY=value is no

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 )
 
@@ -56,7 +56,7 @@ func Isolated(kind string, command []string) []string {
 }
 
 // officialImages matches the official images of SQL databases and those that only add an extension, in any registry.
-var officialImages = lazy.MustCompile(
+var officialImages = pattern.New(
 	`^([^/]+[.:][^/]+/)?((docker/)?(library/)?(postgres|mysql|mariadb)|postgis/postgis|pgvector/pgvector)([:@].*)?$`)
 
 // mysqlFlags sizes MySQL and MariaDB. A server ignores flags with "loose" that it does not know.
@@ -79,7 +79,7 @@ func mysqlFlags(mib int64) []string {
 }
 
 // setting matches one of the option settings, such as work_mem=64MB. A value with spaces is in single quotes.
-var setting = lazy.MustCompile(`^([a-zA-Z][\w.-]*)=(?:'([^']*)'|([^\s']*))(?:\s+|$)`)
+var setting = pattern.New(`^([a-zA-Z][\w.-]*)=(?:'([^']*)'|([^\s']*))(?:\s+|$)`)
 
 // rackSettings are those that the rack relies on to find a server and its data.
 var rackSettings = []string{

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 )
 
@@ -80,10 +80,10 @@ func TypeOf(name string) (Type, error) {
 }
 
 // plainValue matches the option values that Alone accepts: within quotes, none of these characters is special in YAML.
-var plainValue = lazy.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/:@-]*$`)
+var plainValue = pattern.New(`^[A-Za-z0-9][A-Za-z0-9._/:@-]*$`)
 
 // plainSettings matches the values of the option settings that Alone accepts: printable, and without variables.
-var plainSettings = lazy.MustCompile(`^[ -#%-~]+$`)
+var plainSettings = pattern.New(`^[ -#%-~]+$`)
 
 // Alone returns the manifest of an app that consists of one resource, with options of its type. Empty options are left
 // out.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Follows reports whether the resource next can use the data of before, as far as the tags of their images tell.
@@ -46,8 +46,8 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 // imageName and imageTag match what an upgrade may name. They have no lengths, which would take milliseconds to
 // compile at the start of each command.
 var (
-	imageName = lazy.MustCompile(`^[a-z0-9][\w.:/@-]*$`)
-	imageTag  = lazy.MustCompile(`^\w[\w.-]*$`)
+	imageName = pattern.New(`^[a-z0-9][\w.:/@-]*$`)
+	imageTag  = pattern.New(`^\w[\w.-]*$`)
 )
 
 // UpgradedImage returns the image that a resource is upgraded to: another one, or its own with a version as the tag.
@@ -109,12 +109,12 @@ func (p program) String() string {
 
 var (
 	// versionInTag finds 17 in 17-3.5, and versionOfPostgres in 0.8.0-pg17.
-	versionInTag      = lazy.MustCompile(`^(\d+)(?:\.(\d+))?`)
-	versionOfPostgres = lazy.MustCompile(`(?:^|-)pg(\d+)()`)
+	versionInTag      = pattern.New(`^(\d+)(?:\.(\d+))?`)
+	versionOfPostgres = pattern.New(`(?:^|-)pg(\d+)()`)
 	// versionInEnv matches the variable that each official image has.
-	versionInEnv = lazy.MustCompile(`^(PG|MYSQL|MARIADB|REDIS|VALKEY)_VERSION=(?:\d+:)?(\d+)(?:\.(\d+))?`)
+	versionInEnv = pattern.New(`^(PG|MYSQL|MARIADB|REDIS|VALKEY)_VERSION=(?:\d+:)?(\d+)(?:\.(\d+))?`)
 	// debianInEnv finds 12 in 17.2-1.pgdg120+1, and in 17.6-1.pgdg12+1.
-	debianInEnv = lazy.MustCompile(`^PG_VERSION=.*pgdg(1\d|[89])`)
+	debianInEnv = pattern.New(`^PG_VERSION=.*pgdg(1\d|[89])`)
 )
 
 func programOf(spec *api.ServiceSpec, env []string) (p program) {

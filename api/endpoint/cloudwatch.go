@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // CloudWatch is CloudWatch Logs of AWS. Its calls are signed.
@@ -25,9 +25,9 @@ type Logs struct {
 const SecretKey = "Secret-Key"
 
 var (
-	groupRule  = lazy.MustCompile(`^[A-Za-z0-9_/.-]+$`)
-	regionRule = lazy.MustCompile(`^[a-z]{2,8}(-[a-z]{2,12}){1,3}-[0-9]{1,2}$`)
-	keyRule    = lazy.MustCompile(`^[A-Za-z0-9_]{4,128}$`)
+	groupRule  = pattern.New(`^[A-Za-z0-9_/.-]+$`)
+	regionRule = pattern.New(`^[a-z]{2,8}(-[a-z]{2,12}){1,3}-[0-9]{1,2}$`)
+	keyRule    = pattern.New(`^[A-Za-z0-9_]{4,128}$`)
 	// retentions are the numbers of days that AWS accepts.
 	retentions = []int{
 		1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288, 3653,

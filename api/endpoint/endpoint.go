@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Format is how a target expects lines.
@@ -148,7 +148,7 @@ const (
 	filesDefault, filesMost       = 4, 100
 )
 
-var fileName = lazy.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+var fileName = pattern.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 func ofFile(t api.DrainTarget, u *url.URL) (Endpoint, error) {
 	dir, name := path.Split(u.Path)

@@ -9,14 +9,14 @@ import (
 
 	"golang.org/x/net/idna"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // lengthMax is the longest name in DNS, in bytes (RFC 1035 §3.1, as text).
 const lengthMax = 253
 
 var (
-	rule = lazy.MustCompile(`^(\*\.)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$`)
+	rule = pattern.New(`^(\*\.)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$`)
 	// profile maps names as browsers do (UTS #46), and refuses what they refuse.
 	profile = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.BidiRule(), idna.StrictDomainName(true))
 )

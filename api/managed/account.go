@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Account says where AWS holds resources.
@@ -27,10 +27,10 @@ type Account struct {
 const listMax = 16
 
 var (
-	regionRule = lazy.MustCompile(`^[a-z]{2,8}(-[a-z]{2,12}){1,3}-[0-9]{1,2}$`)
-	subnetRule = lazy.MustCompile(`^subnet-[0-9a-f]{8,17}$`)
-	groupRule  = lazy.MustCompile(`^sg-[0-9a-f]{8,17}$`)
-	keyRule    = lazy.MustCompile(`^[A-Za-z0-9_]{4,128}$`)
+	regionRule = pattern.New(`^[a-z]{2,8}(-[a-z]{2,12}){1,3}-[0-9]{1,2}$`)
+	subnetRule = pattern.New(`^subnet-[0-9a-f]{8,17}$`)
+	groupRule  = pattern.New(`^sg-[0-9a-f]{8,17}$`)
+	keyRule    = pattern.New(`^[A-Za-z0-9_]{4,128}$`)
 )
 
 // Check returns an error if the settings are not valid.
@@ -50,7 +50,7 @@ func (a *Account) Check() *api.Error {
 	for _, list := range []struct {
 		what  string
 		names []string
-		rule  *lazy.Regexp
+		rule  *pattern.Pattern
 	}{{"subnet", a.Subnets, subnetRule}, {"security group", a.SecurityGroups, groupRule}} {
 		if len(list.names) > listMax {
 			return api.Errorf(api.CodeInvalid, "%d names of a %s are too many, the limit is %d", len(list.names), list.what,

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Reference stands for a value that AWS keeps. The environment of an app has it in the place of the value, as
@@ -23,8 +23,8 @@ const (
 )
 
 var (
-	parameterRule = lazy.MustCompile(`^([A-Za-z0-9_.-]+|(/[A-Za-z0-9_.-]+)+)$`)
-	secretRule    = lazy.MustCompile(`^(arn:aws[a-z-]*:secretsmanager:([a-z0-9-]+):[0-9]{12}:secret:)?([A-Za-z0-9/_+=.@-]+)$`)
+	parameterRule = pattern.New(`^([A-Za-z0-9_.-]+|(/[A-Za-z0-9_.-]+)+)$`)
+	secretRule    = pattern.New(`^(arn:aws[a-z-]*:secretsmanager:([a-z0-9-]+):[0-9]{12}:secret:)?([A-Za-z0-9/_+=.@-]+)$`)
 )
 
 // The longest names of a parameter and of a secret. They are not in the expressions: regexp allows at most 1000

@@ -1,6 +1,6 @@
 // Package pattern has regular expressions that are compiled when they are first used.
 //
-// Deprecated: use package regexp.
+// The CLI has over a hundred, and a command needs few of them. Compiling all would be a sixth of its start.
 package pattern
 
 import (
@@ -30,6 +30,11 @@ func (p *Pattern) FindStringIndex(s string) []int { return p.compiled().FindStri
 
 // FindAllString is regexp.Regexp.FindAllString.
 func (p *Pattern) FindAllString(s string, n int) []string { return p.compiled().FindAllString(s, n) }
+
+// FindAllStringIndex is regexp.Regexp.FindAllStringIndex.
+func (p *Pattern) FindAllStringIndex(s string, n int) [][]int {
+	return p.compiled().FindAllStringIndex(s, n)
+}
 
 // FindAllStringSubmatch is regexp.Regexp.FindAllStringSubmatch.
 func (p *Pattern) FindAllStringSubmatch(s string, n int) [][]string {

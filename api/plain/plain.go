@@ -6,11 +6,11 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // escapes matches the escape sequences of terminals: CSI, OSC and the shorter ones.
-var escapes = lazy.MustCompile("\x1b(?:\\[[0-?]*[ -/]*[@-~]|\\][^\x07\x1b]*(?:\x07|\x1b\\\\)?|[ -/]*[0-~])")
+var escapes = pattern.New("\x1b(?:\\[[0-?]*[ -/]*[@-~]|\\][^\x07\x1b]*(?:\x07|\x1b\\\\)?|[ -/]*[0-~])")
 
 // Text removes everything that controls a terminal or the direction of text, except tabs and newlines.
 func Text(text string) string {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // The providers of machines.
@@ -21,7 +21,7 @@ const (
 )
 
 // groupRule matches the names of Auto Scaling groups, which have at most groupMax characters.
-var groupRule = lazy.MustCompile(`^[ -9;-~]+$`)
+var groupRule = pattern.New(`^[ -9;-~]+$`)
 
 const groupMax = 255 // not in the expression: regexp would unroll it at each start of a program
 

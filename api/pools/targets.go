@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // targetGroupsMax limits the target groups of a pool.
 const targetGroupsMax = 10
 
 // targetGroupRule matches the ARNs of target groups: the region, the name and the ID.
-var targetGroupRule = lazy.MustCompile(
+var targetGroupRule = pattern.New(
 	`^arn:aws[a-z-]*:elasticloadbalancing:([a-z0-9-]+):\d{12}:targetgroup/([a-zA-Z0-9-]{1,32})/[0-9a-f]{1,32}$`)
 
 // CheckTargetGroups returns an error if these are not the ARNs of different target groups in a region.

@@ -24,8 +24,8 @@ func (s *source) patternFaults() (out []string) {
 		case *ast.CallExpr:
 			switch at := s.set.Position(n.Pos()); types.ExprString(n.Fun) {
 			case "regexp.MustCompile":
-				out = append(out, fmt.Sprintf("%s slows the start of every command; use lazy.MustCompile", at))
-			case "lazy.MustCompile":
+				out = append(out, fmt.Sprintf("%s slows the start of every command; use pattern.New", at))
+			case "pattern.New":
 				if _, err := regexp.Compile(textOf(n.Args[0])); err != nil {
 					out = append(out, fmt.Sprintf("%s: %v", at, err))
 				}
@@ -60,8 +60,8 @@ func TestPatternsOfTheCLIAreLazyAndValid(t *testing.T) {
 
 func TestFaultsOfPatternsAreFound(t *testing.T) {
 	for code, want := range map[string]string{
-		`var a = regexp.MustCompile("a")`:          "slows the start",
-		`var a = lazy.MustCompile("(" + b + "c*")`: "missing closing )",
+		`var a = regexp.MustCompile("a")`:     "slows the start",
+		`var a = pattern.New("(" + b + "c*")`: "missing closing )",
 	} {
 		s := &source{set: token.NewFileSet()}
 		var err error

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Parse reads a file of variables. The notes are about lines that other tools read differently. Neither notes nor
@@ -125,9 +125,9 @@ func (r *reader) value() (string, error) {
 }
 
 // comment matches the start of a comment after a value without quotes.
-var comment = lazy.MustCompile(`\s#`)
+var comment = pattern.New(`\s#`)
 
-var named = lazy.MustCompile(`(?:^|[^\\])\$\{?([A-Za-z_][A-Za-z0-9_]*)`)
+var named = pattern.New(`(?:^|[^\\])\$\{?([A-Za-z_][A-Za-z0-9_]*)`)
 
 func (r *reader) refer(value string) {
 	for _, m := range named.FindAllStringSubmatch(value, -1) {

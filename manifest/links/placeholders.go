@@ -3,7 +3,7 @@ package links
 import (
 	"encoding/hex"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Some parts of a resource are known only when a process starts: AWS has not created it yet, its URL is a reference to
@@ -11,7 +11,7 @@ import (
 // and no quotes in a command.
 const mark = "\U0010FFF2"
 
-var placeholder = lazy.MustCompile(mark + `([\w-]+):([A-Z]+):([0-9a-f]*)` + mark)
+var placeholder = pattern.New(mark + `([\w-]+):([A-Z]+):([0-9a-f]*)` + mark)
 
 // Placeholder stands for a part of a resource. given is its URL as far as that is known.
 func Placeholder(resource, part, given string) string {

@@ -4,10 +4,10 @@ import (
 	"net/netip"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
-var looseHost = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*$`)
+var looseHost = pattern.New(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*$`)
 
 // looseHostMax leaves room for the domain of an app in the 253 bytes of a name.
 const looseHostMax = 120

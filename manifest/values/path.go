@@ -3,13 +3,13 @@ package values
 import (
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // prefixMax is the longest path that routers compare requests with.
 const prefixMax = 200
 
-var segmentRule = lazy.MustCompile(`^[A-Za-z0-9._~@:+=-]+$`)
+var segmentRule = pattern.New(`^[A-Za-z0-9._~@:+=-]+$`)
 
 // Prefix returns a path that routers compare requests with, without its last slash, or why it is none. It has only
 // characters that clients do not encode.

@@ -13,7 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/hostname"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // The checks of scalars. The reasons that they return never repeat the text, which may be a value of the environment.
@@ -28,15 +28,15 @@ const (
 var Schemes = []string{"http", "https", "grpc", "secure-grpc"}
 
 var (
-	labelRule = lazy.MustCompile(`^[a-z][a-z0-9-]*$`)
-	envRule   = lazy.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
-	wordRule  = lazy.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
-	capRule   = lazy.MustCompile(`^(CAP_)?[A-Z][A-Z_]*$`)
-	zoneRule  = lazy.MustCompile(`^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$`)
-	rangeRule = lazy.MustCompile(`^([0-9]{1,9})(?:-([0-9]{1,9}))?$`)
-	sizeRule  = lazy.MustCompile(`^([0-9]{1,12})(Ki|Mi|Gi|Ti|k|K|M|G|T)?$`)
+	labelRule = pattern.New(`^[a-z][a-z0-9-]*$`)
+	envRule   = pattern.New(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
+	wordRule  = pattern.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
+	capRule   = pattern.New(`^(CAP_)?[A-Z][A-Z_]*$`)
+	zoneRule  = pattern.New(`^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$`)
+	rangeRule = pattern.New(`^([0-9]{1,9})(?:-([0-9]{1,9}))?$`)
+	sizeRule  = pattern.New(`^([0-9]{1,12})(Ki|Mi|Gi|Ti|k|K|M|G|T)?$`)
 	// imageRule follows distribution's reference grammar: host, path, tag, digest.
-	imageRule = lazy.MustCompile(`^([A-Za-z0-9.-]+(:[0-9]{1,5})?/)?[a-z0-9]+((\.|_|__|-+|/)[a-z0-9]+)*` +
+	imageRule = pattern.New(`^([A-Za-z0-9.-]+(:[0-9]{1,5})?/)?[a-z0-9]+((\.|_|__|-+|/)[a-z0-9]+)*` +
 		`(:[A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?(@sha256:[0-9a-f]{64})?$`)
 )
 
@@ -279,7 +279,7 @@ func ParseBytes(s string) (api.Bytes, bool) {
 	return ParseSize(s)
 }
 
-var rateRule = lazy.MustCompile(`^([1-9][0-9]{0,6}) ?(?:r?/|per) ?(s|sec|second|m|min|minute|h|hour)$`)
+var rateRule = pattern.New(`^([1-9][0-9]{0,6}) ?(?:r?/|per) ?(s|sec|second|m|min|minute|h|hour)$`)
 
 // ParseRate parses a rate such as 10/s, 600/m or 5000/h. It returns the time for one, and how many there are.
 func ParseRate(s string) (every time.Duration, count int, ok bool) {
@@ -310,8 +310,8 @@ func PageFile(s string) bool {
 }
 
 var (
-	hashRule     = lazy.MustCompile(`^\$2[abxy]?\$([0-9]{2})\$[./A-Za-z0-9]{53}$`)
-	variableRule = lazy.MustCompile(`^[A-Z_][A-Z0-9_]*$`)
+	hashRule     = pattern.New(`^\$2[abxy]?\$([0-9]{2})\$[./A-Za-z0-9]{53}$`)
+	variableRule = pattern.New(`^[A-Z_][A-Z0-9_]*$`)
 )
 
 // hashCostMax is the highest cost of a hash. A comparison then needs a quarter of a second of a processor.

@@ -4,12 +4,12 @@ import (
 	"strconv"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 var (
-	wholeNumber = lazy.MustCompile(`^[-+]?(0x[0-9a-fA-F]+|0b[01]+|0o?[0-7]+|[0-9]+)$`)
-	fraction    = lazy.MustCompile(`^[-+]?([0-9]+\.[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?$|^[-+]?[0-9]+[eE][-+]?[0-9]+$`)
+	wholeNumber = pattern.New(`^[-+]?(0x[0-9a-fA-F]+|0b[01]+|0o?[0-7]+|[0-9]+)$`)
+	fraction    = pattern.New(`^[-+]?([0-9]+\.[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?$|^[-+]?[0-9]+[eE][-+]?[0-9]+$`)
 )
 
 // YAML11 returns a scalar without quotes as Convox reads it: booleans become "true" or "false", and numbers are

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // shellWords are builtins and keywords that exist only in a shell.
@@ -15,7 +15,7 @@ var shellWords = []string{
 	"shift", "source", "test", "trap", "type", "ulimit", "umask", "unset", "until", "wait", "while",
 }
 
-var assignment = lazy.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
+var assignment = pattern.New(`^[A-Za-z_][A-Za-z0-9_]*=`)
 
 // Split returns a command line as words: split by the quoting rules of a shell, or passed to sh -c if it needs one. ok
 // is false if a quote is not closed.

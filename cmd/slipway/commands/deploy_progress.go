@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 // progress shows the progress of a deployment. On a terminal it redraws its lines; elsewhere it prints a line for each
@@ -52,7 +52,7 @@ func (b *progress) show(u api.DeploymentUpdate) {
 }
 
 // ownAddress matches the address of a process in a message.
-var ownAddress = lazy.MustCompile(`[0-9]+(?:\.[0-9]+){3}`)
+var ownAddress = pattern.New(`[0-9]+(?:\.[0-9]+){3}`)
 
 // print prints a line if it has news.
 func (b *progress) print(l progressLine) {

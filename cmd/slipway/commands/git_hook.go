@@ -10,15 +10,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 // Up to version 0.2, a remote was a bare repository in .git/slipway, with a hook. This file converts such remotes.
 
 var (
-	repositoryRule = lazy.MustCompile(`/(slipway/(?:([^/]+)/)?([^/]+)\.git)$`)
-	hookRule       = lazy.MustCompile(`(?m) git receive .* -- '([^']+)'$`)
+	repositoryRule = pattern.New(`/(slipway/(?:([^/]+)/)?([^/]+)\.git)$`)
+	hookRule       = pattern.New(`(?m) git receive .* -- '([^']+)'$`)
 )
 
 // targetOfRepository returns what a remote with a hook deploys, but for the branch. Its URL may be outdated.

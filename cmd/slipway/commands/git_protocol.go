@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 // This file has as much of the protocol of git push as a receiver needs that stores nothing; see gitprotocol-pack(5).
@@ -19,8 +19,8 @@ type refUpdate struct{ to, ref string }
 const branches = "refs/heads/"
 
 var (
-	objectRule = lazy.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
-	updateRule = lazy.MustCompile(`^[0-9a-f]{40,64} ([0-9a-f]{40,64}) (refs/\S+)$`)
+	objectRule = pattern.New(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+	updateRule = pattern.New(`^[0-9a-f]{40,64} ([0-9a-f]{40,64}) (refs/\S+)$`)
 )
 
 // parseUpdate reads a line with the old object, the new one, and the name. Hooks get the same lines.

@@ -9,8 +9,8 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 func (s CLI) loginCommand() *cobra.Command {
@@ -97,7 +97,7 @@ func (s CLI) login(ctx context.Context, name string, target client.Context, brow
 }
 
 // savedToken finds the secret in what `slipway tokens create` prints.
-var savedToken = lazy.MustCompile(`(?m)^slip_[a-z0-9]+\r?$`)
+var savedToken = pattern.New(`(?m)^slip_[a-z0-9]+\r?$`)
 
 // tokenIn returns the token that a text is or has. The error does not quote the text, which may be another secret.
 func tokenIn(input string) (string, error) {

@@ -10,8 +10,8 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 func (s CLI) scaleCommand() *cobra.Command {
@@ -151,7 +151,7 @@ func (s CLI) printScale(ctx context.Context, rack *client.Client, app api.AppNam
 	})
 }
 
-var memoryRule = lazy.MustCompile(`^([0-9]+(?:\.[0-9]+)?)\s*([kKmMgGtT]?)([iI]?[bB]?)$`)
+var memoryRule = pattern.New(`^([0-9]+(?:\.[0-9]+)?)\s*([kKmMgGtT]?)([iI]?[bB]?)$`)
 
 // parseMemory parses an amount of memory. A plain number is in MiB, and units are powers of 1024.
 func parseMemory(text string) (api.Bytes, error) {

@@ -11,8 +11,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/consts"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 	"slipway/manifest"
 )
 
@@ -87,7 +87,7 @@ func Chosen(dir string, shell map[string]string) bool {
 	return shell[consts.ComposeFilePath] != "" || choosesFiles.MatchString(manifest.Text([]byte(text)))
 }
 
-var choosesFiles = lazy.MustCompile(`(?m)^\x{FEFF}?\s*(export +)?COMPOSE_FILE *= *\S`)
+var choosesFiles = pattern.New(`(?m)^\x{FEFF}?\s*(export +)?COMPOSE_FILE *= *\S`)
 
 func firstIn(dir string, names []string) string {
 	for _, name := range names {
@@ -99,12 +99,12 @@ func firstIn(dir string, names []string) string {
 }
 
 var (
-	composeName  = lazy.MustCompile(`(^|[._-])compose[._-]`)
-	manifestName = lazy.MustCompile(`slipway|convox`)
+	composeName  = pattern.New(`(^|[._-])compose[._-]`)
+	manifestName = pattern.New(`slipway|convox`)
 	// composeKey matches what only a Compose file has, and manifestKey what only a manifest has.
-	composeKey = lazy.MustCompile(`(?m)^include:|^\s+(depends_on|container_name|env_file|healthcheck|extends|x-slipway):|` +
+	composeKey = pattern.New(`(?m)^include:|^\s+(depends_on|container_name|env_file|healthcheck|extends|x-slipway):|` +
 		`^\s+restart: *["']?(always|unless-stopped|on-failure)|^\s+- *["']?[0-9.:]*[0-9]:[0-9]+["']?\s*$`)
-	manifestKey = lazy.MustCompile(`(?m)^(x-compose|resources|timers|balancers|environment):|^\s+(port|health|domain):`)
+	manifestKey = pattern.New(`(?m)^(x-compose|resources|timers|balancers|environment):|^\s+(port|health|domain):`)
 )
 
 // Is reports whether a file that the user has named is a Compose file rather than a manifest.

@@ -13,8 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 	"slipway/manifest"
 )
 
@@ -27,7 +27,7 @@ var resourceTypes = map[string]string{
 }
 
 // otherDatabase matches the images of databases that the rack does not run as resources.
-var otherDatabase = lazy.MustCompile(`(^|/)(postgres(ql)?|pgautoupgrade|timescaledb(-ha)?|mysql(-server)?|mariadb|` +
+var otherDatabase = pattern.New(`(^|/)(postgres(ql)?|pgautoupgrade|timescaledb(-ha)?|mysql(-server)?|mariadb|` +
 	`percona-server.*|redis(-stack.*)?|valkey|keydb|dragonfly|mongo(db.*)?|clickhouse(-server)?|elasticsearch|opensearch|` +
 	`meilisearch|typesense|solr|qdrant|influxdb|couchdb|neo4j|cassandra|rabbitmq|(cp-)?kafka|etcd|zulip-postgresql)$`)
 
@@ -68,7 +68,7 @@ func (d *database) holdsData(v types.ServiceVolumeConfig) bool {
 }
 
 // postgresData matches where the versions of Postgres have their data.
-var postgresData = lazy.MustCompile(`^/var/lib/postgresql(/data|/\d+(/docker|/data)?)?/?$`)
+var postgresData = pattern.New(`^/var/lib/postgresql(/data|/\d+(/docker|/data)?)?/?$`)
 
 // findDatabases decides which services become resources. That never changes, because the data would be left behind.
 func (c *converter) findDatabases() {
@@ -143,7 +143,7 @@ func (c *converter) database(s types.ServiceConfig, kind string) (*database, err
 }
 
 // ofDatabases matches the variables that the images of databases read.
-var ofDatabases = lazy.MustCompile(`^(POSTGRES_|PG|MYSQL_|MARIADB_|TZ$|LANG$|LC_)`)
+var ofDatabases = pattern.New(`^(POSTGRES_|PG|MYSQL_|MARIADB_|TZ$|LANG$|LC_)`)
 
 // databaseEnvironment returns the variables of a database. Of an env file, which is often that of the whole app, it
 // takes only those that the image reads, unless there are scripts that could read others.

@@ -14,8 +14,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 	"slipway/manifest"
 	"slipway/manifest/values"
 )
@@ -39,7 +39,7 @@ func (c *converter) readDotEnv(path string) {
 	}
 }
 
-var lineInError = lazy.MustCompile(`^line (\d+): ([a-z ]*[a-z])`)
+var lineInError = pattern.New(`^line (\d+): ([a-z ]*[a-z])`)
 
 // parseEnv reads an env file that is named at a place, and reports whether it exists.
 func (c *converter) parseEnv(at place, path, format string, lookup dotenv.LookupFn) (map[string]string, bool) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Docker creates a directory of the host that is missing, and many files rely on that. Such a directory becomes a
@@ -25,9 +25,9 @@ var systemPaths = strings.Fields(`/proc /sys /dev /run /var/run /var/lock /etc /
 var commonPaths = []string{"/tmp", "/var/tmp", "/home", "/root", "~"}
 
 var (
-	dotFile       = lazy.MustCompile(`^\.(\w+rc|gitconfig|htpasswd|htaccess|pgpass|Xauthority)$`)
-	fileExtension = lazy.MustCompile(`.(\.[a-z]\w{1,5})$`)
-	socketName    = lazy.MustCompile(`\.sock(et)?$|docker_engine`)
+	dotFile       = pattern.New(`^\.(\w+rc|gitconfig|htpasswd|htaccess|pgpass|Xauthority)$`)
+	fileExtension = pattern.New(`.(\.[a-z]\w{1,5})$`)
+	socketName    = pattern.New(`\.sock(et)?$|docker_engine`)
 )
 
 // below reports whether a path is a directory or in it. Both have slashes.
@@ -113,7 +113,7 @@ func (c *converter) howToBring(p *hostPath) string {
 		shellWord(c.names[p.writer]+":"+path.Clean(p.writes)) + " -a " + cmp.Or(c.options.App, "APP")
 }
 
-var plainWord = lazy.MustCompile(`^[\w./:@%+=,-]+$`)
+var plainWord = pattern.New(`^[\w./:@%+=,-]+$`)
 
 func shellWord(word string) string {
 	if plainWord.MatchString(word) {

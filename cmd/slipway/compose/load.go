@@ -20,7 +20,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"go.yaml.in/yaml/v3"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest"
 )
 
@@ -234,12 +234,12 @@ func remote(name string) bool {
 
 // How the library's errors name what they are about.
 var (
-	syntaxError  = lazy.MustCompile(`(?s)^failed to parse (.+?): (?:.*?line (\d+)[:,])?`)
-	keyInError   = lazy.MustCompile(`\b(?:services|volumes|networks|secrets|configs)(?:\.[\w-]+)+`)
-	unknownKey   = lazy.MustCompile(`additional propert\w+ '([^']+)'`)
-	serviceError = lazy.MustCompile(`service "?([\w.-]+)"? (depends on|refers to undefined (\w+))?`)
-	circleError  = lazy.MustCompile(`dependency cycle detected: ([\w.-]+)`)
-	lastWord     = lazy.MustCompile(`[^\s:"']+["']?$`)
+	syntaxError  = pattern.New(`(?s)^failed to parse (.+?): (?:.*?line (\d+)[:,])?`)
+	keyInError   = pattern.New(`\b(?:services|volumes|networks|secrets|configs)(?:\.[\w-]+)+`)
+	unknownKey   = pattern.New(`additional propert\w+ '([^']+)'`)
+	serviceError = pattern.New(`service "?([\w.-]+)"? (depends on|refers to undefined (\w+))?`)
+	circleError  = pattern.New(`dependency cycle detected: ([\w.-]+)`)
+	lastWord     = pattern.New(`[^\s:"']+["']?$`)
 )
 
 // explain reports an error of the library, with the line that it is about.

@@ -14,7 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // hostPath is a path that services mount. It is either files of the release or a volume.
@@ -42,12 +42,12 @@ func (p *hostPath) key() string {
 
 // What the names of paths and files tell.
 var (
-	settingsPath = lazy.MustCompile(`^/(usr/local/)?etc/|\.d$`)
-	dataPath     = lazy.MustCompile(`(?i)^/var/(lib|log|spool)/|(^|[/_.-])(data|db|database|uploads?|storage|media|` +
+	settingsPath = pattern.New(`^/(usr/local/)?etc/|\.d$`)
+	dataPath     = pattern.New(`(?i)^/var/(lib|log|spool)/|(^|[/_.-])(data|db|database|uploads?|storage|media|` +
 		`library|logs?|backups?|files|cache|volumes?)$`)
-	dataFile    = lazy.MustCompile(`(?i)\.(db|sqlite3?|rdb|aof|mv\.db)$|^(PG_VERSION|ibdata1|WiredTiger|acme\.json)$`)
-	placeholder = lazy.MustCompile(`(?i)^(\.(git)?keep|\.gitignore|\.DS_Store|readme(\.\w+)?)$`)
-	fileName    = lazy.MustCompile(`(?i)^\w+file$|^\.env$|\.(conf|cfg|cnf|ini|ya?ml|json|toml|xml|sh|sql|py|php|js|rb|` +
+	dataFile    = pattern.New(`(?i)\.(db|sqlite3?|rdb|aof|mv\.db)$|^(PG_VERSION|ibdata1|WiredTiger|acme\.json)$`)
+	placeholder = pattern.New(`(?i)^(\.(git)?keep|\.gitignore|\.DS_Store|readme(\.\w+)?)$`)
+	fileName    = pattern.New(`(?i)^\w+file$|^\.env$|\.(conf|cfg|cnf|ini|ya?ml|json|toml|xml|sh|sql|py|php|js|rb|` +
 		`env|pem|crt|key|txt|html|css|properties|template|db|sqlite3?)$`)
 )
 
@@ -276,7 +276,7 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-var notInVolume = lazy.MustCompile(`[^A-Za-z0-9_.-]+`)
+var notInVolume = pattern.New(`[^A-Za-z0-9_.-]+`)
 
 // freeVolume returns a name for a new volume. wanted is the name of a named volume, or a path.
 func (c *converter) freeVolume(wanted string) string {

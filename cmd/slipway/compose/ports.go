@@ -10,8 +10,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 )
 
 // A Compose file does not say which protocol a port speaks, unless it has app_protocol. These are the usual ones.
@@ -26,7 +26,7 @@ var (
 		51413, 64738,
 	}
 	// backend matches images whose HTTP is for other services or for operators, and often has no login.
-	backend = lazy.MustCompile(`adminer|phpmyadmin|pgadmin|mongo-express|mailhog|mailpit|maildev|mailcatcher|minio|` +
+	backend = pattern.New(`adminer|phpmyadmin|pgadmin|mongo-express|mailhog|mailpit|maildev|mailcatcher|minio|` +
 		`prometheus|exporter|tika|gotenberg|ollama|chrom(e|ium)|-fpm|:fpm`)
 )
 

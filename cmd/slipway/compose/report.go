@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest"
 )
 
@@ -191,7 +191,7 @@ func (c *converter) origins(text string) (all []origin) {
 	return all
 }
 
-var manifestLine = lazy.MustCompile(`(?m)(^|: )line (\d+): `)
+var manifestLine = pattern.New(`(?m)(^|: )line (\d+): `)
 
 // Explain rewrites a message about lines of the manifest, so that it names the places in the Compose files.
 func (a *App) Explain(message string) string {

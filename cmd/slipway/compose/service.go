@@ -10,8 +10,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 )
 
 // service writes a service, but for its published ports.
@@ -261,7 +261,7 @@ func (c *converter) writeOrder(t *draft.Table, s types.ServiceConfig) {
 }
 
 // setupName matches the names of services that prepare something and end, or only hold keys for others.
-var setupName = lazy.MustCompile(`^base$|(^|-)(init|migrat(e|ions?|or)|setup|seed(er)?|bootstrap|create-?buckets?)(-|$)`)
+var setupName = pattern.New(`^base$|(^|-)(init|migrat(e|ions?|or)|setup|seed(er)?|bootstrap|create-?buckets?)(-|$)`)
 
 // runsOnce reports whether a service is meant to end. Compose does not need to know, so its files only give hints.
 func (c *converter) runsOnce(s types.ServiceConfig) bool {

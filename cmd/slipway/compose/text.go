@@ -11,15 +11,15 @@ import (
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 )
 
 // In a marked text, each variable is replaced by a mark: the number of a reference between two runes of private use.
 // Such a text has a value, and a spelling for the manifest.
 const markOpen, markClose = "\U0010FFE0", "\U0010FFE1"
 
-var mark = lazy.MustCompile(markOpen + `(\d+)` + markClose)
+var mark = pattern.New(markOpen + `(\d+)` + markClose)
 
 // reference is one variable of a text: ${name operator operand}. Without a name, it is only a value that may be secret.
 type reference struct {
@@ -96,8 +96,8 @@ func (v *variables) mark(r reference) string {
 }
 
 var (
-	variableStart = lazy.MustCompile(`\$(\$|\{|[A-Za-z_]\w*)`)
-	variableParts = lazy.MustCompile(`(?s)^\$\{?(\w+)(:?[-+?])?(.*?)\}?$`)
+	variableStart = pattern.New(`\$(\$|\{|[A-Za-z_]\w*)`)
+	variableParts = pattern.New(`(?s)^\$\{?(\w+)(:?[-+?])?(.*?)\}?$`)
 )
 
 // cutVariable cuts a text of a Compose file at its first variable or $$.
@@ -140,7 +140,7 @@ func (v *variables) markVariable(variable string) string {
 }
 
 // awkward matches what is not written after an operator.
-var awkward = lazy.MustCompile(`[{}$]|[^ -~]`)
+var awkward = pattern.New(`[{}$]|[^ -~]`)
 
 // spell writes a reference for a manifest, if it can.
 func (v *variables) spell(r reference) (spelling string, ok bool) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/consts"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // variables knows the values that Compose files can refer to, and which of them the app needs.
@@ -82,7 +82,7 @@ func (v *variables) lookup(name string) (string, bool) {
 }
 
 // rackVariable matches the variables with the addresses of services.
-var rackVariable = lazy.MustCompile(`^SERVICE_(URL|HOST)(_\w+)?$`)
+var rackVariable = pattern.New(`^SERVICE_(URL|HOST)(_\w+)?$`)
 
 // refer returns a marked text for a variable of the app that comes from an env file or a secret.
 func (v *variables) refer(name string) string {

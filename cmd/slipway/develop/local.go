@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"slipway/api/pattern"
 	"slipway/api/tree"
-	"slipway/internal/lazy"
 )
 
 // watchRules say which files are left out, and with which permissions the others are sent; see source.Files.
@@ -40,7 +40,7 @@ type localTree struct {
 }
 
 // temporary are names that editors give to files for a moment.
-var temporary = lazy.MustCompile(`^(?:4913|.*~|\..*\.sw[a-z]|\.#.*|#.*#|.*___jb_(?:tmp|old)___)$`)
+var temporary = pattern.New(`^(?:4913|.*~|\..*\.sw[a-z]|\.#.*|#.*#|.*___jb_(?:tmp|old)___)$`)
 
 // made are directories that hold what tools make on the machine of the developer, for its own system. If one is a
 // dependency of the process, the image has made its own.

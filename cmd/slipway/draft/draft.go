@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Table is a map of the manifest.
@@ -142,11 +142,11 @@ func (t *Table) Write(comments ...string) (string, error) {
 
 var (
 	// What needs no quotes, also for a reader of YAML 1.1.
-	plainText = lazy.MustCompile(`^[A-Za-z/_][\w./@-]*(:[\w./@-]+)*$`)
-	otherType = lazy.MustCompile(`^(?i:y|n|yes|no|on|off|true|false|null)$`)
+	plainText = pattern.New(`^[A-Za-z/_][\w./@-]*(:[\w./@-]+)*$`)
+	otherType = pattern.New(`^(?i:y|n|yes|no|on|off|true|false|null)$`)
 
-	asBlock      = lazy.MustCompile(`^ *[!-~][\t\n -~\pL]*$`)
-	notInComment = lazy.MustCompile(`[^ -~]`)
+	asBlock      = pattern.New(`^ *[!-~][\t\n -~\pL]*$`)
+	notInComment = pattern.New(`[^ -~]`)
 )
 
 // Scalar returns a text as a value.

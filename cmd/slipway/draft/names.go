@@ -4,12 +4,12 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 var (
-	notInName     = lazy.MustCompile(`[^a-z0-9]+`)
-	notInVariable = lazy.MustCompile(`[^A-Z0-9]+`)
+	notInName     = pattern.New(`[^a-z0-9]+`)
+	notInVariable = pattern.New(`[^A-Z0-9]+`)
 )
 
 // Name makes a name for a manifest from any text.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"slipway/api/machine"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // facts is what a machine says about itself.
@@ -45,7 +45,7 @@ func (f *facts) member() bool { return f.server.ID != "" || f.node.ID != "" }
 // done reports whether the service runs, and no longer has the flags that bring it into a rack.
 func (p *part) done() bool { return p.active && !starting.MatchString(p.settings) }
 
-var starting = lazy.MustCompile(`(?m)^START=.*--`)
+var starting = pattern.New(`(?m)^START=.*--`)
 
 // flag returns the value of a flag of the service; "" if it has none.
 func (p *part) flag(name string) string {
@@ -55,7 +55,7 @@ func (p *part) flag(name string) string {
 	return ""
 }
 
-var routeSource = lazy.MustCompile(` src (\S+)`)
+var routeSource = pattern.New(` src (\S+)`)
 
 // parseFacts reads the answer of probeScript, which ran between two times.
 func parseFacts(host Host, a answer, began, ended time.Time) facts {

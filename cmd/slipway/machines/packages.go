@@ -12,15 +12,15 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 // sumsFile lists the checksums of a release.
 const sumsFile = "SHA256SUMS"
 
 // packageName matches the packages of a release, and finds their architecture.
-var packageName = lazy.MustCompile(`^slipway_.+_([a-z0-9]+)\.(deb|tar\.gz)$`)
+var packageName = pattern.New(`^slipway_.+_([a-z0-9]+)\.(deb|tar\.gz)$`)
 
 // pack is a package on this computer.
 type pack struct {

@@ -16,15 +16,15 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 // Host is a destination of ssh, such as root@192.0.2.1.
 type Host string
 
 // hostForm matches destinations. None can pass for an option of ssh, or mean something to a shell.
-var hostForm = lazy.MustCompile(
+var hostForm = pattern.New(
 	`^(ssh://(\w[\w.-]*@)?(\w[\w.-]*|\[[0-9a-fA-F:]+\])(:\d+)?|(\w[\w.-]*@)?(\w[\w.-]*|[0-9a-fA-F]*(:[0-9a-fA-F]*){2,}))$`)
 
 // hostMax is the length of the longest destination. It has to fit into a label.
@@ -156,8 +156,8 @@ func (s *ssh) run(ctx context.Context, host Host, what script, stdin io.Reader) 
 }
 
 var (
-	silence = lazy.MustCompile(`(?m)^(ssh: connect to host|Connection timed out during banner).*$`)
-	forget  = lazy.MustCompile(`ssh-keygen -f .*`)
+	silence = pattern.New(`(?m)^(ssh: connect to host|Connection timed out during banner).*$`)
+	forget  = pattern.New(`ssh-keygen -f .*`)
 )
 
 // explain turns a failure of ssh or of a script into an error with the host, the cause and the next step. Its code is

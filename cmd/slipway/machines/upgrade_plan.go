@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // versions returns the versions that the server and the agent of a machine run.
@@ -44,7 +44,7 @@ func (all fleet) nextUpgrade(due map[string]parcel, version string) (member, boo
 	return all.next(func(m member) bool { return due[m.id()].to != nil })
 }
 
-var releaseNumber = lazy.MustCompile(`^v?(\d{1,6})\.(\d{1,6})\.`)
+var releaseNumber = pattern.New(`^v?(\d{1,6})\.(\d{1,6})\.`)
 
 // release returns the first two numbers of a version; false if it has none.
 func release(version string) (major, minor int, ok bool) {

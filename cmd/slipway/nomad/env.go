@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/values"
 )
 
@@ -15,9 +15,9 @@ const metaPrefix = "NOMAD_META_"
 
 var (
 	// runtimeValue matches what Nomad replaces on the node.
-	runtimeValue = lazy.MustCompile(`\$\{([\w.-]+)\}`)
-	ofNomad      = lazy.MustCompile(`^(NOMAD_|(attr|meta|node|secret)\.)`)
-	nomadName    = lazy.MustCompile(`NOMAD_\w+`)
+	runtimeValue = pattern.New(`\$\{([\w.-]+)\}`)
+	ofNomad      = pattern.New(`^(NOMAD_|(attr|meta|node|secret)\.)`)
+	nomadName    = pattern.New(`NOMAD_\w+`)
 )
 
 // builtin returns a variable that Nomad gives to a task, as a marked text, if a rack can tell it.
@@ -206,8 +206,8 @@ func (t *task) writeCommand() {
 }
 
 var (
-	shellFlags = lazy.MustCompile(`^-[a-z]*c[a-z]*$`)
-	harmless   = lazy.MustCompile(`^[\w ./=:,@+-]*$`) // between double quotes
+	shellFlags = pattern.New(`^-[a-z]*c[a-z]*$`)
+	harmless   = pattern.New(`^[\w ./=:,@+-]*$`) // between double quotes
 )
 
 // lateExports returns NAME=VALUE for the variables that only a shell can set, as marked texts.

@@ -16,8 +16,8 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/lazy"
 )
 
 // functions returns those that a job file can call. With marked, file returns a mark.
@@ -88,7 +88,7 @@ func (e *evaluator) limited(name string, f function.Function) function.Function 
 	})
 }
 
-var hugeWidth = lazy.MustCompile(`%[^%a-zA-Z]*\d{4}`)
+var hugeWidth = pattern.New(`%[^%a-zA-Z]*\d{4}`)
 
 // growth returns how many bytes a function may add to its arguments, at most.
 func growth(name string, args []cty.Value) float64 {

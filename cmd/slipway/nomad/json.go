@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // jsonReader makes a tree of JSON, with the lines of its values.
@@ -105,7 +105,7 @@ var labels = map[string]string{
 	"job": "ID", "group": "Name", "task": "Name", "device": "Name", "volume": "Name", "port": "Label", "target": "Value",
 }
 
-var wordStart = lazy.MustCompile(`([a-z])([A-Z])`)
+var wordStart = pattern.New(`([a-z])([A-Z])`)
 
 // translate gives the fields below a block their names in HCL, and removes those that Nomad has only filled with zero.
 func translate(n *node) {
@@ -142,7 +142,7 @@ func translate(n *node) {
 	n.children = kept
 }
 
-var secretName = lazy.MustCompile(`(?i)pass|secret|token|key|credential`)
+var secretName = pattern.New(`(?i)pass|secret|token|key|credential`)
 
 // hideSecrets marks the variables whose names or values look like secrets. In JSON the variables of the job file are
 // filled in, so nothing else tells which values came from them.
@@ -155,4 +155,4 @@ func hideSecrets(n *node, m *marks) {
 	}
 }
 
-var urlWithLogin = lazy.MustCompile(`://[^/@\s]*:[^/@\s]+@`)
+var urlWithLogin = pattern.New(`://[^/@\s]*:[^/@\s]+@`)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 	"slipway/manifest/values"
 )
 
@@ -19,10 +19,10 @@ type volume struct {
 }
 
 var (
-	ofTheNode = lazy.MustCompile(`^/((dev|proc|sys|run|var/run|lib|boot|var/lib/docker)(/|$)|(etc|usr|var/log)?$)|\.sock$`)
-	oneFile   = lazy.MustCompile(`^/etc/(hosts|passwd|group|machine-id)$|` +
+	ofTheNode = pattern.New(`^/((dev|proc|sys|run|var/run|lib|boot|var/lib/docker)(/|$)|(etc|usr|var/log)?$)|\.sock$`)
+	oneFile   = pattern.New(`^/etc/(hosts|passwd|group|machine-id)$|` +
 		`\.(conf|cfg|cnf|ini|ya?ml|json|toml|xml|sh|sql|py|php|env|pem|crt|key|txt|hcl|db|sqlite3?)$`)
-	forKernel = lazy.MustCompile(`^/((dev|proc|sys)(/|$)|$)`)
+	forKernel = pattern.New(`^/((dev|proc|sys)(/|$)|$)`)
 )
 
 // writeMounts writes the files, the directories and the volumes of a task.

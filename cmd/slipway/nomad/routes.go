@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/values"
 )
 
@@ -20,12 +20,12 @@ type routes struct {
 }
 
 var (
-	routerKey = lazy.MustCompile(`^traefik\.http\.routers\.[^.]+\.(\w+)`)
+	routerKey = pattern.New(`^traefik\.http\.routers\.[^.]+\.(\w+)`)
 	// plainMiddleware matches those that a rack has too.
-	plainMiddleware = lazy.MustCompile(`^traefik\.http\.middlewares\.([^.]+)\.(redirectscheme|stripprefix)\.`)
-	rule            = lazy.MustCompile("^\\(?Host\\(([^()]+)\\)(?:&&PathPrefix\\([`\"]([^`\"]+)[`\"]\\))?\\)?$|" +
+	plainMiddleware = pattern.New(`^traefik\.http\.middlewares\.([^.]+)\.(redirectscheme|stripprefix)\.`)
+	rule            = pattern.New("^\\(?Host\\(([^()]+)\\)(?:&&PathPrefix\\([`\"]([^`\"]+)[`\"]\\))?\\)?$|" +
 		"^PathPrefix\\([`\"]([^`\"]+)[`\"]\\)$")
-	usualEntrypoints = lazy.MustCompile(`^((web|https?|web-?secure),? *)+$`)
+	usualEntrypoints = pattern.New(`^((web|https?|web-?secure),? *)+$`)
 )
 
 // read reads the tags of a service block. Nomad has no router, so without a route a service is internal.

@@ -6,15 +6,15 @@ import (
 	"strings"
 	"time"
 
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
-	"slipway/internal/lazy"
 )
 
 // In a marked text, each value that must not or cannot be written into the manifest is replaced by a mark: the number
 // of a reference between two runes of private use.
 const markOpen, markClose = "\U0010FFE0", "\U0010FFE1"
 
-var mark = lazy.MustCompile(markOpen + `\d+` + markClose)
+var mark = pattern.New(markOpen + `\d+` + markClose)
 
 // reference is what a mark stands for.
 type reference struct {
@@ -69,7 +69,7 @@ func (m *marks) isLate(text string) (late bool) {
 	return late
 }
 
-var dollars = lazy.MustCompile(`\$+(\{|` + markOpen + `)`)
+var dollars = pattern.New(`\$+(\{|` + markOpen + `)`)
 
 // escape keeps the manifest from reading variables in a text. ${_:-$} is a $ that escapes nothing.
 func escape(text string) string {

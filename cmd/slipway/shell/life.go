@@ -4,10 +4,10 @@ import (
 	"strconv"
 	"time"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
-var lifeRule = lazy.MustCompile(`^([0-9]{1,5})([mhdw])$`)
+var lifeRule = pattern.New(`^([0-9]{1,5})([mhdw])$`)
 
 // ParseLife parses a lifetime in minutes, hours, days or weeks; "" means forever.
 func ParseLife(text string) (time.Duration, error) {

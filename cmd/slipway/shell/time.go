@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // timeLayouts are the forms of a time. Those without a zone are in UTC, as everything that the command prints.
@@ -24,7 +24,7 @@ var (
 )
 
 // period is one part of a duration in words: 2 days, 1h, 90min.
-var period = lazy.MustCompile(`^(\d+(?:\.\d+)?) ?([a-z]+)(?:,? (?:and )?)?`)
+var period = pattern.New(`^(\d+(?:\.\d+)?) ?([a-z]+)(?:,? (?:and )?)?`)
 
 var periods = map[string]time.Duration{
 	"ms": time.Millisecond, "s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute,

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/api/pools"
 	"slipway/cmd/slipway/shell"
 	"slipway/internal/awsjson"
-	"slipway/internal/lazy"
 )
 
 // Settings are what the user chooses for a new rack.
@@ -36,12 +36,12 @@ const Everybody = "0.0.0.0/0"
 
 // These values stand in the template and in a script, so they have no letter with a meaning there.
 var (
-	nameRule   = lazy.MustCompile(`^[a-z]([a-z0-9-]{0,14}[a-z0-9])?$`)
-	domainRule = lazy.MustCompile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]*$`)
-	typeRule   = lazy.MustCompile(`^[a-z0-9-]+\.[a-z0-9-]+$`)
-	imageRule  = lazy.MustCompile(`^(ami-[0-9a-f]+)?$`)
-	zoneRule   = lazy.MustCompile(`^(Z[A-Z0-9]+)?$`)
-	keyRule    = lazy.MustCompile(`^[\w.@+-]*$`)
+	nameRule   = pattern.New(`^[a-z]([a-z0-9-]{0,14}[a-z0-9])?$`)
+	domainRule = pattern.New(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]*$`)
+	typeRule   = pattern.New(`^[a-z0-9-]+\.[a-z0-9-]+$`)
+	imageRule  = pattern.New(`^(ami-[0-9a-f]+)?$`)
+	zoneRule   = pattern.New(`^(Z[A-Z0-9]+)?$`)
+	keyRule    = pattern.New(`^[\w.@+-]*$`)
 )
 
 // Check returns an error if the settings are not valid.
@@ -49,7 +49,7 @@ func (s *Settings) Check() error {
 	s.Domain = strings.ToLower(strings.TrimSuffix(s.Domain, "."))
 	for _, c := range []struct {
 		flag, value, like string
-		rule              *lazy.Regexp
+		rule              *pattern.Pattern
 	}{
 		{"domain", s.Domain, "a domain, such as apps.example.com", domainRule},
 		{"server-type", s.ServerType, "an instance type, such as t3.medium", typeRule},

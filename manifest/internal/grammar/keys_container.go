@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/values"
 )
 
@@ -17,7 +17,7 @@ func workDir() Rule {
 	})
 }
 
-var accountName = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@$-]{0,63}$`)
+var accountName = pattern.New(`^[A-Za-z0-9_][A-Za-z0-9_.@$-]{0,63}$`)
 
 // account is a user with an optional group, by names or numbers.
 func account() Rule {

@@ -4,12 +4,12 @@ import (
 	"math"
 	"strconv"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
 
-var percentRule = lazy.MustCompile(`^-?[0-9]{1,9}$`)
+var percentRule = pattern.New(`^-?[0-9]{1,9}$`)
 
 func anyScalar(*tree.Node) string { return "" }
 

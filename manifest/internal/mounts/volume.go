@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -27,7 +27,7 @@ var systemDirs = []string{
 	"/usr", "/var/lib", "/var/log", "/var/run",
 }
 
-var volumeName = lazy.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
+var volumeName = pattern.New(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 
 // Loader reads mounts.
 type Loader struct {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -174,7 +174,7 @@ func checkPredicateValue(c api.Constraint) (why, hint string) {
 	return "", ""
 }
 
-var versionRule = lazy.MustCompile(`^(>=|<=|>|<|=)?\s*v?[0-9]{1,9}(\.[0-9]{1,9}){0,5}$`)
+var versionRule = pattern.New(`^(>=|<=|>|<|=)?\s*v?[0-9]{1,9}(\.[0-9]{1,9}){0,5}$`)
 
 // finite parses a number that is neither NaN nor infinite.
 func finite(s string) (float64, bool) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -63,7 +63,7 @@ func (l *Loader) mainPort(spec *api.ServiceSpec, n *tree.Node) api.Port {
 
 // composePort matches ports as docker-compose publishes them: [[ADDRESS:]PORT:]PORT[/PROTOCOL], with ranges. A single
 // port means the same in both, and does not match.
-var composePort = lazy.MustCompile(`^(([0-9.]+|\[[0-9a-fA-F:]+\]):)?[0-9]*(-[0-9]+)?:[0-9]+(-[0-9]+)?(/[a-z]+)?$|^[0-9]+-[0-9]+(/[a-z]+)?$`)
+var composePort = pattern.New(`^(([0-9.]+|\[[0-9a-fA-F:]+\]):)?[0-9]*(-[0-9]+)?:[0-9]+(-[0-9]+)?(/[a-z]+)?$|^[0-9]+-[0-9]+(/[a-z]+)?$`)
 
 // extraPort reads 5001, "5002/udp" or a map of port and protocol.
 func (l *Loader) extraPort(n *tree.Node) (api.Port, bool) {

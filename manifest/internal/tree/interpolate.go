@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // Each variable in the text is replaced by a token before the YAML is parsed, and each token by its value afterwards.
@@ -18,7 +18,7 @@ const (
 	tokenClose = '\U0010FFF1'
 )
 
-var token = lazy.MustCompile(string(tokenOpen) + `([0-9]+)` + string(tokenClose))
+var token = pattern.New(string(tokenOpen) + `([0-9]+)` + string(tokenClose))
 
 // tokenize replaces each ${…} and each $${ by a token, and stores what they stand for.
 func (p *parser) tokenize(text string) string {

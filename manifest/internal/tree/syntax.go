@@ -10,13 +10,13 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 	"slipway/manifest/lines"
 )
 
 var (
-	yamlLine   = lazy.MustCompile(`^line (\d+): `)
-	yamlAnchor = lazy.MustCompile(`^unknown anchor '([^']+)' referenced`)
+	yamlLine   = pattern.New(`^line (\d+): `)
+	yamlAnchor = pattern.New(`^unknown anchor '([^']+)' referenced`)
 )
 
 // decode returns the root of the only document in the text, nil if it is empty.

@@ -3,7 +3,7 @@ package tree
 import (
 	"strings"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // nestedMax is how deep defaults can be nested.
@@ -32,7 +32,7 @@ type Gap struct {
 	Why      string
 }
 
-var operation = lazy.MustCompile(`^([A-Za-z_][A-Za-z0-9_.]*)(:?[-?+])`)
+var operation = pattern.New(`^([A-Za-z_][A-Za-z0-9_.]*)(:?[-?+])`)
 
 // closers returns for each { of a text where the } is that closes it. With byLine, that must be on the same line.
 func closers(text string, byLine bool) map[int]int {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moby/buildkit/frontend/dockerfile/instructions"
 
-	"slipway/internal/lazy"
+	"slipway/api/pattern"
 )
 
 // reader says which of the files that were copied before it a RUN has read.
@@ -29,7 +29,7 @@ var harmless = set("chmod chown chgrp mkdir ln touch rm mv echo printf true set 
 	"groupadd apt-get apt apk yum dnf microdnf curl wget sleep id corepack")
 
 // compiles matches commands that turn source into programs or pages.
-var compiles = lazy.MustCompile(`\b(?:go (?:build|install|generate)|cargo (?:build|install)|mvnw?|gradlew?|dotnet (?:build|publish)|` +
+var compiles = pattern.New(`\b(?:go (?:build|install|generate)|cargo (?:build|install)|mvnw?|gradlew?|dotnet (?:build|publish)|` +
 	`(?:npm|pnpm|yarn|bun)(?: run)? [\w:-]*build|(?:next|nuxt|vite|ng|astro|hugo|webpack|esbuild|tsc)(?: build)?|make|cmake|javac|` +
 	`gcc|g\+\+|cc|assets:precompile|collectstatic|mix compile)(?:\s|$)`)
 
