@@ -8,15 +8,16 @@ import (
 
 // State is what entries are applied to. It is not safe for concurrent use, but its views are.
 type State struct {
-	view *View
-	tx   uint64 // of the last change
+	view   *View
+	tx     uint64       // of the last change
+	groups *eventGroups // of the events in view
 	// Quiet means that nobody reads the events in results. Those that the state does not keep may then be left out.
 	Quiet bool
 }
 
 // New returns an empty state.
 func New() *State {
-	return &State{view: newView()}
+	return &State{view: newView(), groups: &eventGroups{}}
 }
 
 // View returns the current state. It copies nothing, and the view never changes.
@@ -55,7 +56,7 @@ func (s *State) ApplyAll(index uint64, entries []Entry) []Result {
 	for i, e := range entries {
 		r, clean := s.apply(index, e, c, all, i > 0)
 		if !clean {
-			s.view = before
+			s.revert(before)
 			all = s.applyEach(index, entries, results)
 			break
 		}
@@ -66,6 +67,14 @@ func (s *State) ApplyAll(index uint64, entries []Entry) []Result {
 		results[i].Changes = all
 	}
 	return results
+}
+
+// revert goes back to an earlier view.
+func (s *State) revert(to *View) {
+	if s.view.lastEvent != to.lastEvent {
+		s.groups = groupEvents(to)
+	}
+	s.view = to
 }
 
 // applyEach applies entries with separate copies of tables for each, and returns their changes.
@@ -95,7 +104,7 @@ func (s *State) apply(index uint64, e Entry, c *change, before Changes, joined b
 		}
 		c.begin(s, index, e, before) // discard what a rejected command wrote before it failed
 	}
-	c.keepEvents()
+	c.keepEvents(s.groups)
 	if e.Request != "" {
 		c.saveOutcome(e.Request, Outcome{At: e.At, Err: err, Value: c.value})
 	}
@@ -281,5 +290,5 @@ func Decode(r io.Reader) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &State{view: v, tx: 1}, nil
+	return &State{view: v, tx: 1, groups: groupEvents(v)}, nil
 }

@@ -18,20 +18,6 @@ func (c *change) event(kind string, app api.AppName, object, message string) {
 	})
 }
 
-// keepEvent stores an event. event_retention.go says which others it displaces.
-func (c *change) keepEvent(byUser bool, e api.Event) {
-	kind := c.eventsOf(byUser)
-	if c.format >= FormatApart {
-		kind.makeRoom(&e)
-	} else if kind.all.Len() >= EventsKept {
-		oldest, _ := kind.all.First()
-		kind.remove(oldest)
-	}
-	e.Message = cutMessage(e.Message)
-	c.lastEvent++
-	kind.add(eventKey(c.lastEvent), &e)
-}
-
 // eventKey sorts events by number.
 func eventKey(number uint64) string {
 	var b [8]byte
@@ -100,7 +86,7 @@ const perEntryMax = 20
 
 // keepEvents stores the events of an applied entry: all that a user caused, and all that the rack and its machines
 // caused, except those about single processes.
-func (c *change) keepEvents() {
+func (c *change) keepEvents(groups *eventGroups) {
 	user, kept := byUser(c.actor), 0
 	for i := range c.happened {
 		e := &c.happened[i]
@@ -111,7 +97,7 @@ func (c *change) keepEvents() {
 			return
 		}
 		kept++
-		c.keepEvent(user, *e)
+		c.eventsOf(user, groups).keep(*e)
 	}
 }
 

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -22,11 +21,19 @@ const (
 	auditAge, historyAge = 400 * 24 * time.Hour, 90 * 24 * time.Hour
 )
 
-// eventIndex has the events of one kind by owner and series. The parts of its keys end in NUL.
-type eventIndex struct {
-	members table.Table[string] // series, then the key of the event, which is also the value
-	series  table.Table[int]    // owner, app, type: the number of events
-	owners  table.Table[int]
+// eventGroups has the groups of both kinds.
+type eventGroups struct{ audit, history eventGroup }
+
+// groupEvents counts the events of a view.
+func groupEvents(v *View) *eventGroups {
+	s := &eventGroups{}
+	for key, e := range v.audit.All("") {
+		s.audit.add(key, e, true)
+	}
+	for key, e := range v.history.All("") {
+		s.history.add(key, e, false)
+	}
+	return s
 }
 
 // eventKind is one kind of events in a change.
@@ -35,99 +42,72 @@ type eventKind struct {
 	byUser bool
 	age    time.Duration
 	all    *table.Table[*api.Event]
-	*eventIndex
+	owners *eventGroup
 }
 
-func (c *change) eventsOf(byUser bool) eventKind {
+func (c *change) eventsOf(byUser bool, groups *eventGroups) eventKind {
 	if byUser {
-		return eventKind{c, true, auditAge, &c.audit, &c.auditIndex}
+		return eventKind{c, true, auditAge, &c.audit, &groups.audit}
 	}
-	return eventKind{c, false, historyAge, &c.history, &c.historyIndex}
+	return eventKind{c, false, historyAge, &c.history, &groups.history}
 }
 
-// rackOwner owns the events of the history that are about no app.
-const rackOwner = "\x00"
-
-// keysOf returns the owner and the series of an event.
-func (k eventKind) keysOf(e *api.Event) (owner, series string) {
-	if owner = string(e.App) + "\x00"; k.byUser {
-		owner = e.Actor + "\x00"
+// keep stores an event, and removes those that it displaces.
+func (k eventKind) keep(e api.Event) {
+	if k.c.format >= FormatApart {
+		k.makeRoom(&e)
+	} else if k.all.Len() >= EventsKept {
+		k.removeOldestOf(k.groupsOf(k.oldest()))
 	}
-	return owner, strings.Join([]string{owner + string(e.App), e.Type, ""}, "\x00")
-}
-
-func (k eventKind) add(key string, e *api.Event) {
-	owner, series := k.keysOf(e)
-	put(k.c, k.all, key, e)
-	put(k.c, &k.members, series+key, key)
-	k.count(owner, series, 1)
-}
-
-func (k eventKind) remove(key string) {
-	e, ok := k.all.Get(key)
-	if !ok {
-		return
-	}
-	owner, series := k.keysOf(e)
-	drop(k.c, k.all, key)
-	drop(k.c, &k.members, series+key)
-	k.count(owner, series, -1)
-}
-
-func (k eventKind) count(owner, series string, by int) {
-	add := func(t *table.Table[int], key string) {
-		if n, _ := t.Get(key); n+by > 0 {
-			put(k.c, t, key, n+by)
-		} else {
-			drop(k.c, t, key)
-		}
-	}
-	add(&k.owners, owner)
-	add(&k.series, series)
+	e.Message = cutMessage(e.Message)
+	k.c.lastEvent++
+	key := eventKey(k.c.lastEvent)
+	put(k.c, k.all, key, &e)
+	k.owners.add(key, &e, k.byUser)
 }
 
 // makeRoom removes what a new event displaces. It removes at most two for their age, so that one entry from a server
 // whose clock is far ahead cannot empty the log.
 func (k eventKind) makeRoom(e *api.Event) {
-	_, series := k.keysOf(e)
-	if n, _ := k.series.Get(series); n >= EventsKept {
-		k.removeOldestOf(series)
+	if owner, series := k.groupsOf(e); series != nil && series.events >= EventsKept {
+		k.removeOldestOf(owner, series)
 	}
-	for range 2 {
-		key, _ := k.all.First()
-		if oldest, ok := k.all.Get(key); ok && k.all.Len() >= EventsKept && e.At.Sub(oldest.At) > k.age {
-			k.remove(key)
-		}
+	for aged := 0; aged < 2 && k.all.Len() >= EventsKept && e.At.Sub(k.oldest().At) > k.age; aged++ {
+		k.removeOldestOf(k.groupsOf(k.oldest()))
 	}
 	if k.all.Len() >= eventsMax {
-		k.removeOldestOf(largest(k.series, k.richest(), ""))
+		owner := k.richest()
+		k.removeOldestOf(owner, owner.largest())
 	}
 }
 
 // richest returns the owner with the most events. The rack may have half of the history, because those who can create
 // apps could otherwise share it out among so many that it has most.
-func (k eventKind) richest() string {
-	if n, _ := k.owners.Get(rackOwner); !k.byUser && n <= eventsMax/2 {
-		return largest(k.owners, "", rackOwner)
+func (k eventKind) richest() *eventGroup {
+	owner := k.owners.largest()
+	if !k.byUser && owner.name == rackOwner && owner.events <= eventsMax/2 {
+		return k.owners.second()
 	}
-	return largest(k.owners, "", "")
+	return owner
 }
 
-// largest returns the key with a prefix that has the highest count, except for one.
-func largest(counts table.Table[int], prefix, except string) (key string) {
-	most := 0
-	for one, n := range counts.All(prefix) {
-		if n > most && one != except {
-			key, most = one, n
-		}
+// groupsOf returns the owner and the series of an event; nil for one that has no events.
+func (k eventKind) groupsOf(e *api.Event) (owner, series *eventGroup) {
+	ownerName, seriesName := namesOf(e, k.byUser)
+	if owner = k.owners.parts[ownerName]; owner == nil {
+		return nil, nil
 	}
-	return key
+	return owner, owner.parts[seriesName]
 }
 
-func (k eventKind) removeOldestOf(series string) {
-	oldest := ""
-	for oldest = range k.members.Values(series) {
-		break
-	}
-	k.remove(oldest)
+func (k eventKind) oldest() *api.Event {
+	e, _ := k.all.First()
+	return e
+}
+
+func (k eventKind) removeOldestOf(owner, series *eventGroup) {
+	k.all.Delete(k.c.tx, series.keys[0])
+	series.keys = series.keys[1:]
+	owner.shrink(series)
+	k.owners.shrink(owner)
 }

@@ -112,8 +112,8 @@ func (c *change) stored() []stored {
 		plain(c, "recovery", &c.recovery),
 		plain(c, "leftover", &c.leftovers),
 		indexed("volume", c.volumes, c.saveVolume),
-		events("audit", c.eventsOf(true)),
-		events("history", c.eventsOf(false)),
+		events(c, "audit", &c.audit),
+		events(c, "history", &c.history),
 	}
 }
 
@@ -130,14 +130,14 @@ func indexed[V any](name string, t table.Table[*V], enter func(V)) stored {
 }
 
 // events is a table whose keys are the numbers of events.
-func events(name string, kind eventKind) stored {
-	return stored{name, encodeTable(name, *kind.all), func(rec snapshotRecord) error {
+func events(c *change, name string, t *table.Table[*api.Event]) stored {
+	return stored{name, encodeTable(name, *t), func(rec snapshotRecord) error {
 		number, err := strconv.ParseUint(rec.Key, 16, 64)
 		if err != nil {
 			return err
 		}
-		kind.c.lastEvent = max(kind.c.lastEvent, number)
-		return restore(rec, func(e api.Event) { kind.add(rec.Key, &e) })
+		c.lastEvent = max(c.lastEvent, number)
+		return restore(rec, func(e api.Event) { put(c, t, rec.Key, &e) })
 	}}
 }
 

@@ -110,8 +110,6 @@ type View struct {
 	restoresOpen  table.Table[string]          // volumes
 	volumesBusy   table.Table[string]          // whose files are being backed up, restored or moved
 	passwords     table.Table[string]          // volumes
-	auditIndex    eventIndex
-	historyIndex  eventIndex
 	// subnetsFrom is where the search for a free subnet starts: all before it are taken.
 	subnetsFrom netip.Prefix
 }

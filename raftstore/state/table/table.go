@@ -96,13 +96,13 @@ func (t Table[V]) Keys() (keys []string) {
 	return keys
 }
 
-// First returns the lowest key.
-func (t Table[V]) First() (string, bool) {
-	if t.tree == nil {
-		return "", false
+// First returns the value of the lowest key.
+func (t Table[V]) First() (first V, ok bool) {
+	if t.Len() == 0 {
+		return first, false
 	}
-	key, _, ok := t.tree.records.Min()
-	return key, ok
+	_, value, _ := t.tree.records.Min()
+	return value.(V), true
 }
 
 // Put sets a key for a change.
