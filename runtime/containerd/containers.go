@@ -63,7 +63,7 @@ func (e *Engine) create(ctx context.Context, s runtime.Spec, program string) (er
 	if err != nil {
 		return err
 	}
-	opts, err := e.options(&s, d.info)
+	opts, err := e.options(&s, d)
 	if err != nil {
 		return err
 	}

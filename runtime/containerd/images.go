@@ -144,6 +144,7 @@ func (e *Engine) Image(ctx context.Context, ref string) (runtime.ImageInfo, erro
 type description struct {
 	info   runtime.ImageInfo
 	layers string // snapshot of all its layers, if it is unpacked
+	files  *findings
 }
 
 // image returns an unpacked image and its description.
@@ -179,7 +180,7 @@ func (e *Engine) description(ctx context.Context, img client.Image) (description
 	if err != nil {
 		return description{}, fmt.Errorf("layers of image %s: %w", img.Name(), classify(err))
 	}
-	d := description{info: info, layers: identity.ChainID(layers).String()}
+	d := description{info: info, layers: identity.ChainID(layers).String(), files: &findings{}}
 	e.described.Store(key, d)
 	return d, nil
 }

@@ -7,14 +7,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/containerd/v2/core/mount"
 	"github.com/containerd/containerd/v2/pkg/oci"
 	continuity "github.com/containerd/continuity/fs"
 	"github.com/moby/sys/user"
+	specs "github.com/opencontainers/runtime-spec/specs-go"
 
 	"slipway/api"
 )
@@ -22,6 +25,34 @@ import (
 // engineDirs are the mount points of runc's own file systems. runc follows symbolic links there, and some versions
 // even leave the image: if /dev is a link, runc creates device nodes and links at its target.
 var engineDirs = []string{"dev", "proc", "sys"}
+
+// findings remembers what the files of an image have allowed. They never change, and each look at them mounts and
+// unmounts all layers.
+type findings struct {
+	users sync.Map // use → specs.User
+}
+
+// use is what a container asks of the files of its image.
+type use struct{ workDir, user string }
+
+// inspect checks the files of the image, and sets the user, if there is one. Only a success is remembered.
+func (f *findings) inspect(workDir, user string) oci.SpecOpts {
+	look := checkRootFS(workDir)
+	if user != "" {
+		look = oci.Compose(look, withUser(user))
+	}
+	return func(ctx context.Context, c oci.Client, ct *containers.Container, s *oci.Spec) error {
+		if known, ok := f.users.Load(use{workDir, user}); ok {
+			s.Process.User = known.(specs.User)
+		} else if err := look(ctx, c, ct, s); err != nil {
+			return err
+		} else {
+			f.users.Store(use{workDir, user}, s.Process.User)
+		}
+		s.Process.User.AdditionalGids = slices.Clone(s.Process.User.AdditionalGids) // devices add theirs
+		return nil
+	}
+}
 
 // checkRootFS checks the image's files for things that are unsafe to pass to runc.
 func checkRootFS(workDir string) oci.SpecOpts {

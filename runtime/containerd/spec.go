@@ -42,8 +42,8 @@ var capabilities = []string{
 }
 
 // options converts a spec to changes of containerd's default spec.
-func (e *Engine) options(s *runtime.Spec, info runtime.ImageInfo) ([]oci.SpecOpts, error) {
-	c, err := s.Resolve(info)
+func (e *Engine) options(s *runtime.Spec, image description) ([]oci.SpecOpts, error) {
+	c, err := s.Resolve(image.info)
 	if err != nil {
 		return nil, err
 	}
@@ -54,14 +54,11 @@ func (e *Engine) options(s *runtime.Spec, info runtime.ImageInfo) ([]oci.SpecOpt
 		c.Args = append([]string{initPath, "--"}, c.Args...)
 	}
 	opts := []oci.SpecOpts{
-		checkRootFS(c.WorkDir), oci.WithoutRunMount, ownOOMScore,
+		image.files.inspect(c.WorkDir, c.User), oci.WithoutRunMount, ownOOMScore,
 		oci.WithEnv(c.Env), oci.WithProcessArgs(c.Args...), oci.WithProcessCwd(c.WorkDir), terminal(s),
 		oci.WithCgroup("/" + e.cfg.Cgroup + "/" + string(s.ID)),
 		oci.WithCapabilities(capabilitiesOf(s)), limits(s.Limits), network(&s.Network), ownCgroups(isUnified(cgroupRoot)),
 		e.mounts(s), withUlimits(s.Ulimits), withSysctls(s.Sysctls),
-	}
-	if c.User != "" {
-		opts = append(opts, withUser(c.User))
 	}
 	if s.NonRoot {
 		opts = append(opts, refuseRoot)

@@ -50,6 +50,9 @@ func users(l *testCase) {
 		s.Image, s.User = ref, user
 		l.expectOutput("user "+user, s, want+"\n")
 	}
+	again := l.sh(script)
+	again.Image, again.User = ref, "app"
+	l.expectOutput("a second container of a user", again, "1000 1000 1000 2000\n")
 	s := l.sh("sleep 1000")
 	s.Image = ref
 	l.start(s)

@@ -48,6 +48,10 @@ func hostileDirs(l *testCase) {
 	s := l.spec("dir")
 	s.Image = l.pulled(i)
 	l.expectOutput("a link that leads nowhere bad", s, "/here2\n")
+	s.ID, s.WorkDir = l.id(), "/trap"
+	for range 2 {
+		l.expectCode("another directory of an image that has run", l.Engine.Create(l.ctx(), s), api.CodeInvalid)
+	}
 }
 
 func hostileLinks(l *testCase) {
