@@ -125,8 +125,13 @@ func (p *python) lacksMigrations() bool {
 	return false
 }
 
+// hasUploads reports whether the app may save uploads on the disk. Many settings use a bucket only if they get one.
 func (p *python) hasUploads() bool {
-	return matches(`MEDIA_ROOT`, p.settingsText()) && !p.list.hasAny("django-storages", "cloudinary") &&
+	const remote = `(?m)^(?:DEFAULT_FILE_STORAGE *=|STORAGES *= *\{\s*.default.: *\{\s*.BACKEND.:)[\s(]*["']([\w.]+)`
+	text := p.settingsText()
+	elsewhere := p.list.hasAny("django-storages", "cloudinary") &&
+		slices.ContainsFunc(findAll(remote, text), func(s string) bool { return !strings.HasPrefix(s, "django.") })
+	return strings.Contains(text, "MEDIA_ROOT") && !elsewhere &&
 		(p.mentions(`(?:Image|File)Field\(`, ".py") || p.list.has("wagtail"))
 }
 
@@ -150,6 +155,7 @@ func (p *python) djangoInOwnImage(text string) {
 		p.check("nothing serves the static files of Django; add the package whitenoise, or pages have no style")
 	}
 	if p.hasUploads() {
+		p.lacks = "a volume for uploads"
 		p.check("uploads end with the process: add MEDIA_ROOT under volumes in slipway.yml")
 	}
 }

@@ -74,6 +74,14 @@ func (l *detector) findDockerfile() {
 		l.check("%s %s: name a version of that tool", file, why)
 	}
 	l.decide("the image", file)
+	for _, name := range sorted(l.own.env) { // its authors expect a volume there, also without VOLUME
+		dir := find(`^(?:\w+:/*)?(/(?:data|storage|uploads|db))(?:/|$)`, l.own.env[name])
+		if matches(`DATA|DB|SQLITE|STOR|UPLOAD|MEDIA`, name) &&
+			!matches(`^XDG_|URL_|ROUTE|(?:MEDIA|UPLOADS?|STORAGE)_URL`, name) &&
+			!matches(`(?m)^(?:COPY|ADD) .* `+dir+`\b`, l.code(file)) {
+			l.run.mount(dir, name+" in "+file)
+		}
+	}
 	if dir := path.Dir(file); dir != "." && l.compose.file == "" {
 		name := l.which(dir+"/compose.y*ml", dir+"/docker-compose.y*ml")
 		doc := l.loosely(name)

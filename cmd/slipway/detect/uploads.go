@@ -9,7 +9,7 @@ import (
 
 const (
 	// savesUploads matches a source that puts files of its users on the disk.
-	savesUploads = `diskStorage\(|multer\(\{\s*dest|\w\.mv\(|secure_filename\(|` +
+	savesUploads = `diskStorage\(|multer\w*\(\{\s*dest|\w\.mv\(|secure_filename\(|` +
 		`\bfile\w*\.save\(|\.save\((?:os\.path|\w*path)|copyfileobj\(|SaveUploadedFile\(|\.SaveFile\(|` +
 		`(?s:FormFile\(.*(?:os|[fF]s|[fF]iles)\.(?:Create|OpenFile|WriteFile)\()|move_uploaded_file\(|` +
 		`\$\S+->move\(|->moveTo\(|` +
@@ -88,6 +88,10 @@ func (l *detector) uploadDirs(writer string, uploads bool) (dirs [][2]string) {
 		if matches(uploadsName, path.Base(dir)) && len(dirs) == 0 && l.namesDir(dir) != "" {
 			dirs = append(dirs, [2]string{dir, l.namesDir(dir)})
 		}
+	}
+	const served = `\b(public|static)(?:/|["'], *["'])uploads\b` // whatever comes before it in a path
+	if dir := find(served, l.code(writer)); len(dirs) == 0 && dir != "" && l.has(path.Join(l.origin, dir)) {
+		dirs = append(dirs, [2]string{dir + "/uploads", writer})
 	}
 	if from, dir := l.uploadVariable(); dir != "" {
 		dirs = append(dirs, [2]string{dir, from})
