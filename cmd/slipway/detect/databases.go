@@ -62,6 +62,10 @@ func (l *detector) databases(found []driver) {
 			l.need(d.kind, d.from)
 		}
 	}
+	if u := l.uses["DATABASE_URL"]; len(sql) == 0 && !l.outside && u != nil && // the driver is not one that we know
+		matches(`^(?:postgres|mysql).*@(?:`+local+`)`, u.example) && l.inSource(`DATABASE_URL`) != "" {
+		sql = []driver{{family(find(`^(\w+)`, u.example)), "DATABASE_URL in " + u.from}}
+	}
 	if len(sql) > 0 && l.database() == nil {
 		at := slices.IndexFunc(sql, func(d driver) bool { return family(d.kind) == l.exampleDatabase() })
 		if at < 0 {

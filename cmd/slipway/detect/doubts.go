@@ -36,6 +36,7 @@ func (l *detector) checkSource() {
 	}
 	l.checkNeighbours()
 	l.checkNetlify()
+	l.checkMigrationStep()
 	l.checkSetup()
 }
 

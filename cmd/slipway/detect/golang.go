@@ -142,9 +142,24 @@ func (g *golang) opened(found []driver) []driver {
 	return slices.DeleteFunc(found, func(d driver) bool { return isSQL(d.kind) && !named(d) })
 }
 
-// migrations runs the program of the source that makes the tables, if the server does not.
+// migrateCommand matches a source with a subcommand for the migrations. The server does not run that.
+const migrateCommand = `Command\{\s*(?:Use|Name):\s*"migrate\b`
+
+// migrations runs the program or subcommand of the source that makes the tables, if the server does not.
 func (g *golang) migrations() {
-	if g.own != nil || g.database() == nil && !g.sqlite || g.migrates() || g.makesTables() {
+	if g.database() == nil && !g.sqlite || g.migrates() || g.makesTables() {
+		return
+	}
+	program := g.name(g.dir)
+	if g.own != nil {
+		program = find(`^([\w./-]+) server?$`, g.own.start)
+	}
+	const choices = `args\[|Args\b|Flags\b|"up"|(?i:migrate\w*)\.AddCommand` // then it is not known what to type
+	if name, _ := g.search(migrateCommand+`"`, ".go"); name != "" && program != "" && !matches(choices, g.code(name)) &&
+		len(g.goPrograms()) == 1 {
+		g.migrate(program+" migrate", name)
+	}
+	if g.own != nil {
 		return
 	}
 	for name, text := range g.sources(".go") {

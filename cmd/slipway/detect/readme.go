@@ -121,3 +121,21 @@ func (l *detector) readmeTables() (from, sql string) {
 	}
 	return from, sql
 }
+
+// checkMigrationStep names the command with which the README makes the tables, if a deployment runs none. A source can
+// look as if it migrates when it starts, while only that command reaches the code.
+func (l *detector) checkMigrationStep() {
+	const step = `(?m)(?:^[ $>]*|\x60)((?:make|task|just|go run|cargo run|npm|npx|yarn|pnpm|bun|python3?|php|` +
+		`composer|\./\w+) [\w ./:-]*(?:migrate(?:[ :_-]?up)?|migrations?[ :_-](?:run|up))) *(?:$|\x60)`
+	from, text := l.readme()
+	r := l.database()
+	if r == nil && !l.sqlite || r != nil && r.Script != "" || l.ownTables || l.migrates() ||
+		matches(migrations, l.Dockerfile[max(strings.LastIndex(l.Dockerfile, "\nCMD "), 0):]) ||
+		strings.Contains(strings.Join(l.Checks, "\n"), "starts empty") {
+		return
+	}
+	if command := find(step, text); command != "" {
+		l.check("the database starts empty, and %s makes its tables with %q: unless the app does that when it starts, add "+
+			"hooks: {before-promote: COMMAND} to web in slipway.yml", from, command)
+	}
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // usesTables matches a query, or a model of a library that does not make its table unasked.
-const usesTables = `(?i:\b(?:select [\w*, .]+ from|insert into|delete from) ["\w])|\(db\.Model\)|__tablename__|table=True|` +
+const usesTables = `(?i:\b(?:select [\w*, .()]+\s+from|insert into|delete from) ["\w\x60])|\(db\.Model\)|__tablename__|table=True|` +
 	`@Entity\b|\b(?:pg|mysql|sqlite)Table\(|\bDbSet<|\bgorm\.Model\b|sequelize\.define\(|\bDataTypes\.|\btable! *\{|` +
 	`\.(?:selectFrom|insertInto)\(|\bknex\(["']|(?m:^\s*schema "\w+" do)|< (?:ActiveRecord::Base|Sequel::Model)|` +
 	`(?m:^model \w+ \{)|supabase\s*\.from\(|\b(?:postgres|sqlite)Adapter\(`
@@ -85,10 +85,17 @@ func (l *detector) firstSQLite(files []string) string {
 		commandLine([]string{name}) + "\n"
 }
 
-// onlyScript returns the file with the app's tables, if there is one such, and it is no migration.
+// onlyScript returns the file with the app's tables, if there is one such, and it is no migration. If the Compose
+// file gives scripts to its database, only these count.
 func (l *detector) onlyScript() (name, text string) {
+	mounted := findAll(`([\w./-]+):/docker-entrypoint-initdb`, l.code(l.compose.file))
+	dir := "."
+	if len(mounted) == 1 &&
+		matches(`(?i)create table`, l.code(l.glob(path.Clean(mounted[0]), path.Join(mounted[0], "*"))...)) {
+		dir = path.Clean(mounted[0])
+	}
 	for other, code := range l.sources(".sql") {
-		if matches(`(?i)create table`, code) && code != text {
+		if below(other, dir) && matches(`(?i)create table`, code) && code != text {
 			if name != "" || matches(`(?i)migrat`, other) {
 				return "", ""
 			}
@@ -117,7 +124,9 @@ func (l *detector) firstScript() bool {
 		return false
 	}
 	r := l.database()
-	r.Script, r.SQL, r.Login = name, sql, inline("database", find("(?mi)^use `?(\\w+)", text))
+	const chosen, qualified = "(?mi)^use `?(\\w+)", "|create table (?:if not exists )?`?(\\w+)`?\\."
+	r.Script, r.SQL = name, sql
+	r.Login = inline("database", find(chosen+when(l.databaseIs("mysql"), qualified), text))
 	l.decide("the database runs "+name+" at its first start", "nothing else makes its tables")
 	return true
 }
@@ -130,10 +139,16 @@ func (l *detector) makesTables() bool {
 	// These only look like it.
 	const others = `= Migrate\(|\bMigrate\(app, *db|(?i:glob|mkdirp|rimraf|resolve|which|spawn)\.sync\(|` +
 		`synchronize:.*(?:!==? *["']prod|===? *["']dev|!\w*[pP]rod|isDev)`
+	off := slices.ContainsFunc(sorted(l.uses), func(name string) bool {
+		return matches(`_SYNC(?:HRONIZE)?$`, name) && l.uses[name].example != "true" && l.uses[name].fallback != "true"
+	})
 	for name, text := range l.sources(slices.Concat(codeEndings, []string{".xml", ".gradle", ".kts"})...) {
+		if off { // a variable decides, and nothing sets it
+			text = compiled(`synchronize: *(?:[^t\s]|t[^r]).*`).ReplaceAllString(text, "")
+		}
 		if !matches(`(?i)\.\w*tests?/|(?:^|/)(?:cmd/\w*(?:migrat|seed)\w*|scripts?|migrations?|tools|bin)/|^migrate/`, name) &&
 			matches(makes, text) && matches(makes, compiled(others).ReplaceAllString(withoutDevelopment(text), "")) &&
-			!l.standsAlone(name) {
+			!l.standsAlone(name) && !matches(migrateCommand, text) {
 			return true
 		}
 	}
