@@ -16,13 +16,17 @@ func (l *detector) connection(name, example string) string {
 	if end := find(redisPart, name); end != "" && !matches(`SENTINEL|CLUSTER`, name) {
 		prefix, part = "REDIS", end
 	}
+	if addon := find(`^(REDIS)(?:TOGO|CLOUD)_URL$|^(MONGO)(?:LAB|HQ)_UR[LI]$|^JAWS(DB)_URL$`, name); addon != "" {
+		prefix, part = addon, "URL" // of Heroku
+	}
 	if part == "HOST" && matches(`^[\w.]+:\d+$`, example) {
 		part = "ADDR"
 	}
 	whole := matches(`UR[LI]|DSN|SOURCE|STRING`, part)
 	general := prefix == "DB" || prefix == "DATABASE"
 	switch {
-	case matches(`SHADOW|REPLICA|READ|ROOT|SERVICE_NAME`, name):
+	case matches(`SHADOW|ROOT|SERVICE_NAME`, name):
+	case matches(`REPLICA|READ`, name) && (!l.reads(name) || !matches(local, l.uses[name].fallback)): // it is optional
 	case l.resource("mongodb") != nil && (family(scheme) == "mongodb" || l.opens(name) ||
 		whole && (strings.HasPrefix(prefix, "MONGO") || general && l.database() == nil)):
 		return l.mongoURL()

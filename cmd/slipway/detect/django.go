@@ -8,6 +8,8 @@ import (
 	"strings"
 )
 
+const settingsVariable = "DJANGO_SETTINGS_MODULE"
+
 // findSettings returns the module with the settings for production, and its text with that of those it builds on.
 func (p *python) findSettings() (module, text string) {
 	root := path.Dir(p.manage)
@@ -21,11 +23,19 @@ func (p *python) findSettings() (module, text string) {
 	if production != "" && module != "" {
 		file = strings.TrimSuffix(production, ".py")
 	}
+	for _, e := range p.platforms {
+		if named := path.Join(root, strings.ReplaceAll(e.env[settingsVariable].value, ".", "/")); p.has(named + ".py") {
+			file = named
+		}
+	}
 	if file = p.which(file+".py", file+"/__init__.py", root+"/*/settings.py", "*/settings.py"); file == "" {
 		return cmp.Or(module, "settings"), ""
 	}
-	return p.module(file), p.code(slices.Concat(p.glob(dir+"/base.py", dir+"/common.py", dir+"/defaults.py"),
-		[]string{file})...)
+	bases := p.glob(dir+"/base.py", dir+"/common.py", dir+"/defaults.py")
+	if len(bases) == 0 {
+		bases = p.glob(path.Join(path.Dir(file), find(`(?m)^from [\w.]*\.(\w+) import \*`, p.code(file))+".py"))
+	}
+	return p.module(file), p.code(append(bases, file)...)
 }
 
 func (p *python) settingsText() string {
@@ -66,6 +76,7 @@ func (p *python) django(found []driver) {
 		return
 	}
 	p.ownSettings = true
+	delete(p.env, settingsVariable) // it would put ours out of use
 	p.generate(p.djangoSecret(), 64, p.settings)
 	if p.database() == nil {
 		p.sqlite, p.sqliteKept = true, p.keepSQLite(p.settings)

@@ -177,6 +177,9 @@ func (l *detector) takeNeeds() {
 				u.read, u.bare, u.strict = true, true, true
 			case strings.HasPrefix(v.value, "${DATABASE_URL") && matches(databasePart, name): // in the form of the driver
 				l.about(name, e.file)
+			case l.database() != nil && matches(`^(?:DB|DATABASE|POSTGRES|MYSQL)_(?:NAME|DB|DATABASE|USER|HOST)$`, name) &&
+				!strings.Contains(v.value, "${"): // it describes the database at that platform
+				l.about(name, e.file)
 			default:
 				l.wired = l.wired || strings.Contains(v.value, "${DATABASE_")
 				l.declare(name, v)

@@ -324,3 +324,13 @@ a.js multer({ dest: "inbox" })\nopen(process.env.DATABASE_URL)\napp.listen(80)`)
 		}
 	}
 }
+
+func TestReviewNamesFixedSecrets(t *testing.T) {
+	source := files(`package.json {"scripts": {"start": "node a.js"}}
+a.js sign(process.env.JWT_SECRET)\napp.listen(80)`)
+	for value, want := range map[string]int{"letmein": 1, `"${JWT_SECRET}"`: 0} {
+		if got := Review(source, Options{}, "compose.yaml", "    build: .\n    JWT_SECRET: "+value); len(got) != want {
+			t.Errorf("%s: %q", value, got)
+		}
+	}
+}

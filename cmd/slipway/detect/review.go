@@ -3,6 +3,7 @@ package detect
 import (
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -47,6 +48,9 @@ func (r review) values() {
 func (r review) secrets(p *Proposal) {
 	var names []string
 	for _, secret := range p.Generate {
+		if matches(`(?m)^\s+`+regexp.QuoteMeta(secret.Name)+`: "?[^"$\n{]`, r.manifest) {
+			r.check("%s has a fixed value for %s, which its readers know: change it in slipway.yml", r.compose, secret.Name)
+		}
 		if !strings.Contains(r.manifest, secret.Name) && !strings.HasPrefix(secret.Name, "MONGO_") {
 			names = append(names, secret.Name)
 		}

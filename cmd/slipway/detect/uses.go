@@ -62,7 +62,7 @@ var variableReads = []string{
 		`\s*["']([A-Z][A-Z0-9_]+)["']`,
 	`\b(?:env|envconfig|mapstructure):"([A-Z][A-Z0-9_]+)[",]`,
 	`(?:\{:system,|\bENV\.send\(.*,) *["']([A-Z][A-Z0-9_]+)["']`,
-	`\$\{\?([A-Z][A-Z0-9_]+)\}`, `\$_SERVER\[["']((?:DB|DATABASE|MYSQL|REDIS)_\w+)["']`,
+	`\$\{\?([A-Z][A-Z0-9_]+)\}`, `\$_SERVER\[["']((?:DB|DATABASE|MYSQL|REDIS)_\w+|APP_ENV)["']`,
 }
 
 // readUses notes the variables that the sources read. Settings for tests and developers do not count, unless the app

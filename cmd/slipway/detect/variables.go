@@ -89,6 +89,9 @@ func (l *detector) fillVariables() {
 		u := l.uses[name]
 		l.fillStage(name, u)
 		l.fillSettings(name, u)
+		if _, known := l.env[name]; !known && matches(`(?:ADMIN|SUPERUSER)\w*_PASS(?:WORD)?$`, name) && u.fallback != "" {
+			l.check("%s has a default for %s, so its readers can log in: set another with slipway env set", u.from, name)
+		}
 		if value := platformAddresses[name]; value != "" && !l.pages {
 			l.set(name, value, u.from)
 		}
@@ -134,13 +137,26 @@ func (l *detector) nameVariables(needed, others []string) {
 	}
 }
 
-// fillStage sets a variable such as APP_ENV to the word that the source compares it with for production.
+// fillStage sets a variable such as APP_ENV to the word that the source has for production. A key among its settings
+// goes first, as any other word fails there.
 func (l *detector) fillStage(name string, u *use) {
-	if l.pages || !matches(`^(?:(?:APP|GO|SERVER|RUN)_)?(?:ENV|ENVIRONMENT)$`, name) || l.has("composer.json") {
+	const word = `["']((?i:prod|production))["']`
+	if l.pages || !u.read || !matches(`(?:^|_)ENV(?:IRONMENT)?$`, name) ||
+		matches(`^(?:NODE|RAILS|RACK|MIX|ASPNETCORE)_|VERCEL|SENTRY`, name) || l.isPublic(name) {
 		return
 	}
-	if from, word := l.search(`\b`+name+`\b["')\]]*\s*[!=]==?\s*["']((?i:prod|production))["']`, codeEndings...); u.read && from != "" {
-		l.set(name, word, from)
+	if matches(`^(?:(?:APP|GO|SERVER|RUN)_)?ENV`, name) && !l.has("composer.json") {
+		from, value := l.search(`\b`+name+`\b["')\]]*\s*[!=]==?\s*`+word, codeEndings...)
+		if file, key := l.search(`(?s)["']`+name+`["'].*`+word+`: *\w*(?:Config|Settings)\b`, ".py"); file != "" {
+			from, value = file, key
+		}
+		if from != "" {
+			l.set(name, value, from)
+		}
+	}
+	if _, known := l.env[name]; !known && matches(`(?i)^(?:dev|local)`, u.fallback) &&
+		(l.own == nil || l.own.env[name] == "") {
+		l.check("without %s, %s takes %q, which is for developers: set it with slipway env set", name, u.reader, u.fallback)
 	}
 }
 
@@ -220,7 +236,7 @@ func (l *detector) fill(name string, u *use) bool {
 func (l *detector) ownAddress(name string, u *use) string {
 	const (
 		whole = `^(?:APP|SITE|BASE|PUBLIC|AUTH|NEXTAUTH|BETTER_AUTH|SERVER|ROOT|(?:APP|PUBLIC|SITE|AUTH0)_BASE|WEBSITE|` +
-			`DEFAULT|EXTERNAL)_UR[LI]$|^(?:ORIGIN|SITE_ROOT)$`
+			`DEFAULT|EXTERNAL|WEB)_UR[LI]$|^(?:ORIGIN|SITE_ROOT)$`
 		near = `^https?://(?:` + local + `)[:\d]*`
 	)
 	switch example := cmp.Or(u.example, u.fallback); {
@@ -259,8 +275,10 @@ func (l *detector) takeExample(name string, u *use) bool {
 		(!matches(credential, strings.ToUpper(name)) ||
 			matches(`^(?:\d{1,3}[smhd]?|true|false)$`, u.example) && matches(`EXPIR|TTL|LENGTH|ROUNDS|ENABLE`, name)) &&
 		!matches(placeholder, u.example) &&
-		!matches(`(?i)`+local+`|\b(?:test|dev|development)(?:$|/)|[<{$\[]|^[a-z+]+://[^/.]*(?:/|$)|@`, u.example)
-	nearby := matches(local, cmp.Or(u.example, u.fallback)) || u.nearby && u.example == ""
+		!matches(`(?i)`+local+`|\b(?:test|dev|development)(?:$|/)|[<{$\[]|^[a-z+]+://[^/.]*(?:\.local)?(?:/|$)|@`, u.example)
+	// The default counts unless the app gets the example.
+	nearby := matches(local, u.example) ||
+		(u.nearby || matches(local, u.fallback)) && (u.example == "" || !u.kept && !usable)
 	built := l.isPublic(name) || u.baked
 	switch {
 	case u.read && !u.strict && u.lacksCredential(name):
