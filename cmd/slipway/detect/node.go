@@ -119,6 +119,7 @@ func (n *node) image() error {
 		return nil
 	}
 	n.decide(n.server, n.from)
+	n.replaceStandIns()
 	dev := n.development()
 	const env = "NODE_ENV=production HOST=0.0.0.0"
 	build := n.buildFrontends(when(n.apart, n.app.dir), scriptEndings...) + n.build()

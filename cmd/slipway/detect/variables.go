@@ -316,6 +316,7 @@ func (l *detector) buildStep(command string) string {
 		switch {
 		case !u.read && (u.kept || !l.has("package.json") || !u.open && !v.required && !l.isPublic(name)) || strings.Contains(value, "\n"):
 		case name == "PUBLIC_URL" && !u.baked && !v.required: // the stand-in would end up in pages
+		case v.value == ownURL && strings.Contains(l.read("package.json"), `"@strapi/strapi"`): // the same
 		case l.isPublic(name) && !matches(ambient, name) || u.baked && !v.required:
 			value = cmp.Or(value, when(!u.kept && u.fallback == u.example && !v.required, u.example))
 			args = append(args, "ARG "+name+when(value != "", "="+strconv.Quote(value))+"\n")
