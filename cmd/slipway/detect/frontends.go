@@ -1,7 +1,6 @@
 package detect
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -17,7 +16,7 @@ func (l *detector) frontends() (all []packageJSON) {
 	for _, name := range l.glob("*/package.json", "*/*/package.json") {
 		p := packageJSON{l.loosely(name), path.Dir(name)}
 		if top, _, _ := strings.Cut(name, "/"); top[0] != '.' && !slices.Contains(skipped, top) && !matches(aside, p.dir) &&
-			!strings.Contains(name, "node_modules") && p.script("build") != "" && matches(`^[\w./-]+$`, name) &&
+			!strings.Contains(name, "node_modules") && p.builder() != "" && matches(`^[\w./-]+$`, name) &&
 			p.uses("react", "vue", "svelte", "@angular/core", "vite", "webpack", "tailwindcss") &&
 			!p.uses("react-native", "electron") {
 			all = append(all, p)
@@ -26,9 +25,22 @@ func (l *detector) frontends() (all []packageJSON) {
 	return all
 }
 
+// builder returns the script that builds the pages or styles of a package for production, or "".
+func (p packageJSON) builder() string {
+	const names = `build (?:build[:_-])?prod(?:uction)? build[:_-](?:s?css|tailwind|assets) (?:tailwind|s?css)[:_-]build`
+	for name := range strings.FieldsSeq(names) {
+		for _, s := range p.all("scripts") {
+			if matches(`^`+name+`$`, s.key) && !matches(`watch|\b(?:go|python3?|docker|gunicorn|uvicorn) `, s.scalar) {
+				return s.key
+			}
+		}
+	}
+	return ""
+}
+
 // isServed reports whether a server reads what a package builds: it names the result, or that is put among its files.
 func (l *detector) isServed(p packageJSON, endings []string) bool {
-	if matches(`(?:outDir|outputDir|outputPath|path)"?:.*["']\.\./|(?:-o|BUILD_PATH)[ =]['"]?\.\./`,
+	if p.uses("webpack-bundle-tracker") || matches(`(?:outDir|outputDir|outputPath|path)"?:.*["']\.\./|(?:-o|BUILD_PATH)[ =]['"]?\.\./`,
 		l.code(l.glob(p.in("*.config.*"), p.in("angular.json"), p.in("package.json"))...)) {
 		return true
 	}
@@ -60,8 +72,8 @@ func (l *detector) buildFrontends(apart string, endings ...string) (steps string
 			command = ""
 		case named:
 		case l.isServed(p, endings):
-			command += " && " + i.run("build")
-			l.decide(i.run("build")+" in "+p.dir, "the server reads what it builds")
+			command += " && " + i.run(p.builder())
+			l.decide(i.run(p.builder())+" in "+p.dir, "the server reads what it builds")
 		default:
 			continue
 		}
@@ -75,13 +87,10 @@ func (l *detector) buildFrontends(apart string, endings ...string) (steps string
 
 // assets returns the steps that build the scripts and styles of a server in another language than JavaScript.
 func (l *detector) assets(endings ...string) string {
-	root, script := packageJSON{l.loosely("package.json"), "."}, ""
-	for _, name := range []string{"build", "build:css", "build-css", "tailwind:build", "css:build"} {
-		line := root.script(name)
-		script = cmp.Or(script, when(line != "" && !matches(`watch|\b(?:go|python|docker) `, line), name))
-	}
+	script := packageJSON{l.loosely("package.json"), "."}.builder()
+	serves := l.has("package.json") && l.mentions(`NpmFinder|(?:DIR|ROOT|Dir\(|[sS]tatic).*["'/]node_modules`, endings...)
 	steps := l.buildFrontends("", endings...)
-	if script == "" && steps == "" {
+	if script == "" && steps == "" && !serves {
 		const tailwind = `tailwindcss .*(?:-o|--output) +(\S+\.css)`
 		for _, name := range l.glob("Makefile", "Taskfile.y*ml", "[jJ]ustfile", "package.json", ".air.toml") {
 			if file := find(tailwind, l.read(name)); file != "" && !l.has(path.Clean(file)) {
@@ -93,7 +102,7 @@ func (l *detector) assets(endings ...string) string {
 	l.ignore = append(l.ignore, "**/node_modules")
 	node, packages := l.nodeBeside(true)
 	if script == "" {
-		return node + steps
+		return node + when(serves, packages) + steps
 	}
 	l.decide("npm run "+script, "scripts."+script+" in package.json")
 	return node + packages + steps + "RUN npm run " + script + "\n"
@@ -130,4 +139,26 @@ func (l *detector) nodeBeside(needed bool) (node, packages string) {
 	return "COPY --from=" + image + " /usr/local/bin/node /usr/local/bin/\nCOPY --from=" + image +
 		" /usr/local/lib/node_modules /usr/local/lib/node_modules\n" +
 		"RUN for p in npm npx; do ln -sf ../lib/node_modules/npm/bin/$p-cli.js /usr/local/bin/$p; done\n", packages
+}
+
+// checkAssets names a style or script that pages load and git ignores, if the image has no step that could make it.
+func (l *detector) checkAssets() {
+	const (
+		loads  = `<(?:link|script)\b[^>\n]*?["']/?(\w[\w./-]*\.(?:css|js))["'?]`
+		builds = `(?m)\b(?:npm|yarn|pnpm|bun) run\b|precompile|assets\.deploy|asset-map|mvn|gradle|dotnet|hugo|jekyll`
+	)
+	if l.own != nil || matches(builds, l.Dockerfile) || matches(`"(?:postinstall|prepare)"`, l.read("package.json")) {
+		return
+	}
+	for name, text := range l.sources(slices.Concat(pageEndings, strings.Fields(".templ .tmpl .gohtml .twig .php"))...) {
+		for _, file := range findAll(loads, when(inProduction(name), text)) {
+			ignored := `(?m)(?:^|/)(?:` + regexp.QuoteMeta(path.Base(file)) + `|` + regexp.QuoteMeta(path.Dir(file)) + `)[/*]*$`
+			if (matches(ignored, l.read(".gitignore")) || strings.Contains(file, "bower_components")) &&
+				l.which(file, "*/"+file, "*/*/"+file, "*/*/*/"+file) == "" &&
+				!strings.Contains(strings.Join(l.Checks, " "), file) {
+				l.check("%s loads %s, which is not in the source: add the step that makes it to the Dockerfile", name, file)
+				return
+			}
+		}
+	}
 }

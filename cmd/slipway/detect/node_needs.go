@@ -20,6 +20,7 @@ func (n *node) needs() {
 	n.readUses(scriptEndings...)
 	if n.pages {
 		n.checkPages()
+		n.checkRoutes()
 		return
 	}
 	packages := append([]packageJSON{n.app}, n.parts...)

@@ -87,15 +87,43 @@ func (n *node) pagesImage(base string) {
 
 // basePath returns the path that the pages were written for, as those for GitHub Pages often are; "" for the root.
 func (n *node) basePath() string {
+	const text = `["'](/[\w./-]*)["']`
 	config := n.code(n.glob(n.app.in("*.config.*"), n.app.in("*/.vitepress/config.*"))...)
 	base := find(`\b(?:base|basePath|baseUrl|publicPath):\s*(?:[^\n?]*production[^\n?]*\?\s*)?["'](/[\w./-]*)["']`, config)
-	if n.app.uses("react-scripts") {
-		base = find(`^(?:https?://[^/]+)?(/[\w./-]+)$`, n.app.peek("homepage"))
+	if base == "" { // it may be a variable or a constant
+		value := find(`\b(?:base|basePath|publicPath): *(.*)`, config)
+		name := find(`^(?:[\w.]+\.)?(\w+) *(?:[,|}]|\?\?|as |$)`, value)
+		base = cmp.Or(n.keptPath(name), find(`^[\w.]+ *(?:\|\||\?\?) *`+text, value),
+			find(`^(?:\w*[pP]rod\w*|command ===? .build.) \? *`+text, value), find(`\bconst `+name+` = `+text, config))
 	}
+	if n.app.uses("react-scripts") {
+		base = cmp.Or(n.keptPath("PUBLIC_URL"), find(`^(?:https?://[^/]+)?(/[\w./-]+)$`, n.app.peek("homepage")))
+	}
+	base = cmp.Or(find(`--(?:base|base-href|public-url|pathprefix)[ =]["']?(/[\w./-]*)`, n.app.expanded("build")), base,
+		find(`"(?:options|production)": *\{[^{}]*"baseHref": *`+text, n.read(n.app.in("angular.json"))))
 	if base = strings.Trim(base, "/."); base != "" {
 		n.decide("pages below /"+base, "the settings of "+n.framework.name)
 	}
 	return base
+}
+
+// keptPath returns the value of a variable in the .env of the image, if that is a path.
+func (l *detector) keptPath(name string) string {
+	u := cmp.Or(l.uses[name], &use{})
+	return when(u.kept, find(`^(/[\w./-]*)$`, u.example))
+}
+
+// checkRoutes warns of an own image whose nginx has its usual settings, while the pages route in the browser.
+func (n *node) checkRoutes() {
+	const byPath = `BrowserRouter|createWebHistory|mode: *["']history|ViteSSG\(|RouterModule\.forRoot|provideRouter\(`
+	if n.own == nil || !n.framework.spa || !strings.Contains(n.own.base, "nginx") ||
+		matches(`/etc/nginx|\.conf\b`, n.code(n.own.file)) || n.inSource(`useHash: true|withHashLocation\(`) != "" {
+		return
+	}
+	if name := n.inSource(byPath); name != "" {
+		n.lacks = "an answer for the routes of " + name
+		n.check("nginx answers 404 for the routes of %s: give it try_files $uri /index.html in %s", name, n.own.file)
+	}
 }
 
 // checkPages warns of pages that expect a server on the machine of their author.

@@ -421,6 +421,7 @@ func (l *detector) finish() {
 	l.checkDatabase()
 	l.checkRedis()
 	l.checkFrontends()
+	l.checkAssets()
 	l.checkSource()
 	l.shareVolumes()
 	l.mongoService()
