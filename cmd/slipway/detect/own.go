@@ -97,7 +97,8 @@ func (l *detector) findDockerfile() {
 // dockerfileBelow returns a Dockerfile in a directory such as docker that builds the source for production, or "".
 func (l *detector) dockerfileBelow(b Build) string {
 	defer func() { l.own, l.Build.Dockerfile, l.Build.Target = nil, "", "" }()
-	for _, name := range l.glob("*/Dockerfile.prod*", "*/prod*/Dockerfile", "*/[dD]ockerfile", "*/Containerfile") {
+	for _, name := range l.glob("*/Dockerfile.prod*", "*/prod*/Dockerfile", "*/[dD]ockerfile", "*/Containerfile",
+		"*/prod*.Dockerfile", "*/default.Dockerfile") {
 		if !matches(`^\.?(?:docker|deploy\w*|etc|build|packaging|container|ops|infra)/`, name) {
 			continue
 		}

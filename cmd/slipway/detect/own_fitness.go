@@ -2,6 +2,7 @@ package detect
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -27,6 +28,16 @@ func (l *detector) unfit() string {
 	if name := find(`(?mi)^FROM (?:docker\.io/)?((?:openjdk|java):(?:\d|1\d|2[0-4])\b\S*)`, l.code(d.file)); name != "" &&
 		l.isPlain() {
 		return "begins with " + name + ", which its makers have given up"
+	}
+	const floating = `(?mi)^FROM ((?:node|python|ruby)(?::(?:latest|alpine|slim|current|lts|3)(?:-[a-z]+)?)?)(?:\s|$)`
+	if name := find(floating, l.code(d.file)); name != "" && !l.Left.IsZero() && l.Left.Year() < 2024 && l.isPlain() {
+		return "begins with " + name + ", which is now years newer than the source"
+	}
+	for _, r := range l.compose.resources { // these have other names in the manifest
+		if r.Name != "database" && isSQL(r.Type) &&
+			matches(`(?:wait|nc -z)\S* (?:-\S+ )*`+regexp.QuoteMeta(r.Name)+`[: ]\d`, d.start) {
+			return "waits for the host " + r.Name + ", which only Compose has"
+		}
 	}
 	if base := aptFails(l.code(d.file)); base != "" && l.installsUsual() {
 		return "installs packages on " + base + ", whose Debian has ended"

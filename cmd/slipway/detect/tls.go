@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -56,6 +57,7 @@ func (l *detector) checkTLS() {
 			asks = matches("sslmode=require[^`]", text)
 		}
 		if asks && !l.ownSettings && !strings.HasPrefix(name, "config/deploy") {
+			l.lacks = cmp.Or(l.lacks, "a way to reach a database that has no TLS")
 			l.check("%s asks the database for TLS, which those in a rack do not have: remove that", name)
 			break
 		}
