@@ -68,11 +68,11 @@ func ComposeIsForDevelopment(files fs.FS) bool {
 // composeLacks reports whether a file with only the app and its tools would lose the data of the app, or leave it
 // without tables.
 func (l *detector) composeLacks(doc, app *setting) bool {
-	if slices.ContainsFunc(doc.all("services"), func(s *setting) bool { return s != app && !isTool(s) }) {
-		return false
-	}
 	p, err := Look(l.files, Options{})
-	if err != nil {
+	if err != nil || slices.ContainsFunc(doc.all("services"), func(s *setting) bool {
+		front := p.Dockerfile != "" && matches(`^(?:nginx|caddy|traefik)\b`, s.peek("image")) // our images need none
+		return s != app && !isTool(s) && !front
+	}) {
 		return false
 	}
 	web := p.Services[0]

@@ -206,3 +206,20 @@ func (l *detector) checkOtherSQLite(kept, endings []string) {
 		}
 	}
 }
+
+// checkReset names a source that deletes the tables when the app starts, as many tutorials do.
+func (l *detector) checkReset() {
+	const resets = `\.sync\(\s*\{\s*force: *(\w+)|\bdropSchema: *(\w+)|\.EnsureDeleted(?:Async)?\(|DataMapper\.auto_migrate!|` +
+		`(?m:^(?:with .*:\n\s+)?[\w.]+\.drop_all\()`
+	for name, text := range l.sources(programEndings...) {
+		if !matches(resets, text) || !inProduction(name) || l.standsAlone(name) {
+			continue
+		}
+		text = withoutDevelopment(text)
+		on := find(resets, text)
+		if matches(resets, text) && (on == "" || on == "true" || strings.Contains(text, on+" = true")) {
+			l.doubt("%s deletes the tables with their rows: if the app runs that when it starts, remove it", name)
+			return
+		}
+	}
+}

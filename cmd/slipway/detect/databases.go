@@ -62,9 +62,8 @@ func (l *detector) databases(found []driver) {
 			l.need(d.kind, d.from)
 		}
 	}
-	if u := l.uses["DATABASE_URL"]; len(sql) == 0 && !l.outside && u != nil && // the driver is not one that we know
-		matches(`^(?:postgres|mysql).*@(?:`+local+`)`, u.example) && l.inSource(`DATABASE_URL`) != "" {
-		sql = []driver{{family(find(`^(\w+)`, u.example)), "DATABASE_URL in " + u.from}}
+	if len(sql) == 0 && !l.outside {
+		sql = l.unknownDriver(len(found)+len(l.compose.resources) == 0)
 	}
 	if len(sql) > 0 && l.database() == nil {
 		at := slices.IndexFunc(sql, func(d driver) bool { return family(d.kind) == l.exampleDatabase() })
@@ -82,6 +81,19 @@ func (l *detector) databases(found []driver) {
 			l.need(r.Type, "service "+r.Name+" in "+l.compose.file)
 		}
 	}
+}
+
+// unknownDriver returns the database that an address shows, for an app without a driver that we know. alone says that
+// the app has no other place for its data.
+func (l *detector) unknownDriver(alone bool) []driver {
+	u := cmp.Or(l.uses["DATABASE_URL"], &use{})
+	if kind := find(`^(postgres|mysql).*@(?:`+local+`)`, u.example); kind != "" && l.inSource(`DATABASE_URL`) != "" {
+		return []driver{{kind, "DATABASE_URL in " + u.from}}
+	}
+	if name := l.inSource(`["'](?:sqlite3?:.*\.db|[^\s"']*\w\.sqlite3?)["'?]`); name != "" && alone {
+		return []driver{{"sqlite", name}}
+	}
+	return nil
 }
 
 // exampleDatabase returns the family of the database for SQL that the examples of the variables name, or the

@@ -27,6 +27,7 @@ func (l *detector) checkSource() {
 	}
 	l.checkWritten()
 	l.checkMemory()
+	l.checkReset()
 	l.checkPlaceholders()
 	l.checkMail()
 	l.checkSessions()

@@ -279,6 +279,7 @@ func TestComposeThatWouldLoseData(t *testing.T) {
 	for text, want := range map[string]bool{
 		`{web: {build: .}}`: true, `{web: {build: ., volumes: ["data:/data"]}}`: false,
 		`{web: {build: ., volumes: ["./data:/data"]}}` + "\ndata/shop.db": true,
+		`{web: {build: .}, front: {image: nginx}}`:                        true, `{web: {build: .}, wiki: {image: wiki}}`: false,
 	} {
 		if got := ComposeIsForDevelopment(files(source + text)); got != want {
 			t.Errorf("%s: %v", text, got)

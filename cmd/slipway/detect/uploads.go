@@ -13,7 +13,7 @@ const (
 		`\bfile\w*\.save\(|\.save\((?:os\.path|\w*path)|copyfileobj\(|SaveUploadedFile\(|\.SaveFile\(|` +
 		`(?s:FormFile\(.*(?:os|[fF]s|[fF]iles)\.(?:Create|OpenFile|WriteFile)\()|move_uploaded_file\(|` +
 		`\$\S+->move\(|->moveTo\(|` +
-		`->do_upload\(|` +
+		`->do_upload\(|->setUploadDir\(|Vich\\UploadableField|Shrine::Storage::FileSystem|` +
 		`(?s:MultipartFile.*(?:transferTo|Files\.(?:copy|write))\()|(?m:^\s*storage :file)|has_attached_file|` +
 		`(?s:(?i:multipart|busboy|upload).*createWriteStream\()|` +
 		`(?s:(?:IFormFile|WebRootPath).*(?:FileMode\.Create|File\.(?:Create|WriteAll)))|consume_uploaded_entries`
