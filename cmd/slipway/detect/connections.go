@@ -25,8 +25,8 @@ func (l *detector) connection(name, example string) string {
 	whole := matches(`UR[LI]|DSN|SOURCE|STRING`, part)
 	general := prefix == "DB" || prefix == "DATABASE"
 	switch {
-	case matches(`SHADOW|ROOT|SERVICE_NAME`, name):
-	case matches(`REPLICA|READ`, name) && (!l.reads(name) || !matches(local, l.uses[name].fallback)): // it is optional
+	case matches(`SHADOW|ROOT|SERVICE_NAME|_USE_`, name):
+	case matches(`REPLICA|READ`, name) && !l.needsReplica(name, whole):
 	case l.resource("mongodb") != nil && (family(scheme) == "mongodb" || l.opens(name) ||
 		whole && (strings.HasPrefix(prefix, "MONGO") || general && l.database() == nil)):
 		return l.mongoURL()
@@ -62,6 +62,12 @@ func (l *detector) connection(name, example string) string {
 		return l.sqliteAddress(name, example)
 	}
 	return ""
+}
+
+// needsReplica reports whether an app connects to a second database for reading in any case. It then gets the only one.
+func (l *detector) needsReplica(name string, whole bool) bool {
+	u := cmp.Or(l.uses[name], &use{})
+	return matches(local, u.fallback) || !whole && u.bare && u.example != ""
 }
 
 // opens reports whether the source gives a variable to a driver as the address of its database, whatever its name is.

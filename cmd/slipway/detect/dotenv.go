@@ -37,7 +37,8 @@ func (l *detector) readDotenv() {
 				l.dotenvFile(name)
 			}
 		}
-		for _, name := range l.glob(path.Join(dir, "*env*"), path.Join(dir, "config/*env*")) {
+		taken := find(`\bcp (\S+) \.env\b`, l.code("Dockerfile")) // of several examples, that one decides
+		for _, name := range l.glob(taken, path.Join(dir, "*env*"), path.Join(dir, "config/*env*")) {
 			base := path.Base(name)
 			if matches(`(?:^|\.|dot)env(?:$|[._-])`, base) && !matches(`test|complete|full|\.[jt]s$`, base) &&
 				matches(`example|sample|template|dist|rename|default|^app\.env$|\.env\.env$`, base) {

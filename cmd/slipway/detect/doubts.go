@@ -209,7 +209,7 @@ func (l *detector) checkMail() {
 // checkSessions warns of settings with which nobody stays logged in.
 func (l *detector) checkSessions() {
 	name := l.distrustsRouters()
-	if name != "" && !strings.Contains(l.patch, "trust proxy") {
+	if name != "" && !matches(`trust proxy|trustProxy`, l.patch) {
 		l.doubt(`%s sends its cookie only over HTTPS, which ends at the routers: add app.set("trust proxy", 1), or `+
 			"trustProxy for Fastify", name)
 	}

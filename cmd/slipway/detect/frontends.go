@@ -27,7 +27,7 @@ func (l *detector) frontends() (all []packageJSON) {
 
 // builder returns the script that builds the pages or styles of a package for production, or "".
 func (p packageJSON) builder() string {
-	const names = `build (?:build[:_-])?prod(?:uction)? build[:_-](?:s?css|tailwind|assets) (?:tailwind|s?css)[:_-]build`
+	const names = `build (?:build[:_-])?prod(?:uction)? build[:_-](?:s?css|tailwind|assets)\S* (?:tailwind|s?css)[:_-]build`
 	for name := range strings.FieldsSeq(names) {
 		for _, s := range p.all("scripts") {
 			if matches(`^`+name+`$`, s.key) && !matches(`watch|\b(?:go|python3?|docker|gunicorn|uvicorn) `, s.scalar) {

@@ -74,13 +74,17 @@ func (l *detector) distrustsRouters() string {
 	return when(name != "" && l.inSource(`trust proxy|trustProxy|\bproxy: *true`) == "", name)
 }
 
-// trustRouters returns the step that lets Express believe them.
+// trustRouters returns the step that lets Express or Fastify believe them.
 func (n *node) trustRouters() string {
-	name := n.inSource(`= express\(\)`)
+	const makes = `(= express\(\)|= [fF]astify\(\{)`
+	name := n.inSource(makes)
 	if n.own != nil || name == "" || n.distrustsRouters() == "" {
 		return ""
 	}
 	n.decide("the image trusts the routers", n.distrustsRouters()+" sends its cookie only over HTTPS")
+	if call := find(makes, n.code(name)); strings.HasSuffix(call, "{") {
+		return n.replaceStep(name, call, call+" trustProxy: true,")
+	}
 	return n.replaceStep(name, "= express()", `= express().set("trust proxy", 1)`)
 }
 

@@ -49,6 +49,8 @@ func (n *node) migration(p packageJSON) (command, from string) {
 			return "drizzle-kit migrate", "the migrations of Drizzle"
 		}
 		return "drizzle-kit push", "Drizzle without migrations" // it does not lose data unasked
+	case p.uses("drizzle-kit") && strings.Contains(p.script("db:push"), "push:") && !n.mentions(`"entries"`, ".json"):
+		return n.installer.run("db:push"), "Drizzle without migrations"
 	case p.uses("@nuxthub/core") && !older(p.version("@nuxthub/core"), "0.10") && has("server/db/migrations"):
 		return "nuxt db migrate", "@nuxthub/core in package.json"
 	case p.uses("@adonisjs/lucid"):

@@ -74,6 +74,9 @@ func (p *php) needs() {
 		p.readUses(".php")
 		p.databases(append(found, p.connects()...))
 		p.web.Listens = p.composer != nil
+		if file := p.which("phinx.php"); file != "" && p.requires("robmorgan/phinx") && p.database() != nil {
+			p.migrate("php vendor/bin/phinx migrate", file)
+		}
 		if p.has("spark") {
 			p.codeIgniter()
 		}
@@ -186,6 +189,9 @@ func (p *php) version() string {
 	case p.lock == nil && strings.Contains(allowed, "^8") && !older(tried, "8.1") && !older(tried, version) &&
 		strings.Contains(tried, "."): // a newer one deprecates what its packages do, and some apps take that for an error
 		version, from = tried, by
+	case p.lock == nil && !p.Left.IsZero() && older(version, "8") && strings.Contains(tried, ".") &&
+		strings.HasPrefix(allowed, ">"): // its packages may not allow what it does
+		version, from = max(tried, "7.4"), by
 	case version == "", p.lock == nil && matches(`(?:\^|>=) ?8|>= ?7`, allowed) && older(version, "8.4") &&
 		!older(p.composer.peek("require", "laravel/framework"), "11"):
 		version = "8.4"

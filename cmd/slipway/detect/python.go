@@ -213,6 +213,9 @@ func (p *python) commands() {
 		if kind := p.socketWorker(); kind != "" {
 			p.server[3], p.server[4] = "--worker-class", kind
 		}
+		if matches(`\bdaemon = True`, p.code("gunicorn.conf.py")) { // it reads that unasked, and the process would end
+			p.server = append(p.server, "--config", "/dev/null")
+		}
 		p.dev = []string{"flask", "--app", p.object, "run", "--debug", "--host", "0.0.0.0", "--port", port}
 		if older(find(`==(.*)`, p.list.packages["flask"]), "2.2.3") {
 			p.dev = append(slices.Clone(p.server), "--reload")

@@ -74,7 +74,9 @@ func (r *ruby) databaseFile() string {
 // railsDatabase tells Rails where its databases are. Since version 8 it has several: for the cache, the queue and more.
 func (r *ruby) railsDatabase() {
 	prepare := "bundle exec rails db:prepare"
-	samples := matches(`Faker|FactoryBot`, r.code("db/seeds.rb")) // db:prepare would run them, without their gems
+	// db:prepare would fail on seeds that need gems for developers, or that refuse production.
+	samples := matches(`Faker|FactoryBot|(?:raise|abort) .*Rails\.env|Rails\.env.*\n(?:.*\n)?\s*(?:raise|abort)\b`,
+		r.code("db/seeds.rb"))
 	if samples && !r.uses("solid_queue") || older(r.locked("railties"), "6") {
 		prepare = r.task("db:migrate")
 	}

@@ -236,12 +236,13 @@ func (l *detector) fill(name string, u *use) bool {
 func (l *detector) ownAddress(name string, u *use) string {
 	const (
 		whole = `^(?:APP|SITE|BASE|PUBLIC|AUTH|NEXTAUTH|BETTER_AUTH|SERVER|ROOT|(?:APP|PUBLIC|SITE|AUTH0)_BASE|WEBSITE|` +
-			`DEFAULT|EXTERNAL|WEB)_UR[LI]$|^(?:ORIGIN|SITE_ROOT)$`
+			`DEFAULT|EXTERNAL|WEB|(?:PROD_)?HOST)_UR[LI]$|^(?:ORIGIN|SITE_ROOT)$`
 		near = `^https?://(?:` + local + `)[:\d]*`
 	)
 	switch example := cmp.Or(u.example, u.fallback); {
 	case l.pages:
 	case matches(whole, name) && example == "" && (u.bare || u.optional || u.nearby),
+		matches(whole, name) && matches(`(?i)^https?://(?:www\.)?(?:your|my)[-_]?(?:app|site|domain)[\w.-]*$`, example),
 		matches(whole+`|^(?:(?:APP|PUBLIC|SITE)_(?:HOST|DOMAIN|ORIGIN)|DOMAIN(?:_URL)?|HOST_URL|URL)$`, name) &&
 			matches(near+`/?$`, example):
 		return ownURL + when(strings.HasSuffix(example, "/"), "/")
