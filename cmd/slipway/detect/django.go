@@ -161,7 +161,8 @@ func (p *python) djangoInOwnImage(text string) {
 		p.lacks = "settings for production"
 		p.check("ALLOWED_HOSTS in %s must have the domain of the app; otherwise it refuses all requests", p.settings)
 	}
-	if !p.list.has("whitenoise") && !p.list.has("django-storages") && !strings.Contains(p.own.start, "runserver") {
+	if !p.list.has("whitenoise") && !p.list.has("django-storages") && !strings.Contains(p.own.start, "runserver") &&
+		(!strings.Contains(p.own.start, "uwsgi") || !p.mentions(`static-map`, ".ini")) {
 		p.lacks = "a server for the static files"
 		p.check("nothing serves the static files of Django; add the package whitenoise, or pages have no style")
 	}

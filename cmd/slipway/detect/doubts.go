@@ -49,7 +49,7 @@ func inProduction(name string) bool {
 		name = name[:at[0]] + path.Base(name)
 	}
 	return !matches(aside+`|(?:^|/)(?:bin|seed\w*|migrations?|fixtures|mocks?|stories|locales?|lang|libs?/vendor)/|`+
-		`/env/development/|`+
+		`/env/development/|^lib/mix/|`+
 		`(?:^|(?:public|static|assets|wwwroot|js|admin)/(?:.*/)?)plugins/|`+
 		`(?:^|[/._-])(?:dev|development|local|test|testing|ci|seed\w*|stories|example|sample)[._-]|swagger|openapi|`+
 		`\.config\.\w+$|(?:^|/)(?:gulpfile|gruntfile|setup|fabfile|launchsettings|setupproxy|healthcheck)\.|\.\w*tests?/|compose|^[^/]*\.ya?ml$`, name)

@@ -171,7 +171,7 @@ func (l *detector) inOwnImage(command string) string {
 
 // scriptsIn returns the texts of the scripts that a command of an image names, as far as the source has them.
 func (l *detector) scriptsIn(command string) (text string) {
-	for _, name := range findAll(`([\w.-]*(?:\.sh|entrypoint|start|boot|run))(?:$|[\s;"'])`, command) {
+	for _, name := range findAll(`([\w.-]*(?:\.sh|entrypoint(?:\.js)?|start|boot|run))(?:$|[\s;"'])`, command) {
 		if file := l.which(name, "*/"+name, "*/*/"+name, name+".sh", "*/"+name+".sh"); file != "" {
 			text += "\n" + l.code(file)
 		}
