@@ -153,7 +153,7 @@ func (v *variables) spell(r reference) (spelling string, ok bool) {
 	operand, ok := v.spelling(r.operand)
 	_, constant := v.constant(r.name)
 	switch plain := ok && !awkward.MatchString(mark.ReplaceAllString(r.operand, "")); {
-	case constant: // and not its own value
+	case constant && !r.own: // an env file can give the app a variable of that name
 	case plain:
 		v.spelledNames[r.name] = true
 		return "${" + r.name + r.operator + operand + "}", true

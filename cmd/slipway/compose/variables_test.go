@@ -136,3 +136,14 @@ s3cret
 	}
 	equal(t, got, map[string]string{"/run/secrets/one": "s3cret\n", "/etc/two": "${two}"})
 }
+
+func TestADatabaseGetsTheProjectNameOfItsEnvFile(t *testing.T) {
+	d := deploy(t, Options{Dir: project(t, `services:
+  db: {image: "postgres:16", env_file: db.env, volumes: ["./init:/docker-entrypoint-initdb.d:ro"]}
+-- db.env --
+COMPOSE_PROJECT_NAME=shop
+POSTGRES_PASSWORD=s3cret
+-- init/schema.sh --
+`)})
+	equal(t, d.loaded.Secrets(d.Env).Services["resource-db"].Env["COMPOSE_PROJECT_NAME"], "shop")
+}
