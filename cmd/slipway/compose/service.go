@@ -35,7 +35,7 @@ func (c *converter) service(s types.ServiceConfig) {
 	c.writeLifecycle(t, s, "pre_stop", "preStop", s.PreStop)
 	c.writeScale(t, s)
 	if !c.runsOnce(s) {
-		c.writeHealth(t.Table("health"), s.HealthCheck, s.Name)
+		c.writeHealth(t, s.HealthCheck, s.Name)
 	}
 }
 
@@ -203,10 +203,12 @@ func (c *converter) writeLifecycle(t *draft.Table, s types.ServiceConfig, key, a
 // writeHealth writes the check: the command of the Compose file, or else that of the image.
 func (c *converter) writeHealth(t *draft.Table, h *types.HealthCheckConfig, service string) {
 	h = cmp.Or(h, &types.HealthCheckConfig{})
+	if h.Disable || len(h.Test) > 0 && h.Test[0] == "NONE" {
+		return
+	}
+	t = t.Table("health")
 	var defaults int64 // 0 leaves the image's
 	switch {
-	case h.Disable || len(h.Test) > 0 && h.Test[0] == "NONE":
-		return
 	case len(h.Test) < 2:
 		t.Flag("image", true)
 	case h.Test[0] == "CMD":
