@@ -109,6 +109,7 @@ func (c *converter) database(s types.ServiceConfig, kind string) (*database, err
 	} else if d.isPostgres() {
 		d.data = cmp.Or(c.vars.value(d.env["PGDATA"]), "/var/lib/postgresql/data")
 		delete(d.env, "PGDATA")
+		c.dropOwnAddress(s, d)
 	}
 	switch {
 	case s.Build != nil:
@@ -140,6 +141,18 @@ func (c *converter) database(s types.ServiceConfig, kind string) (*database, err
 	}
 	writeOptions(t.Table("options"), d, amountsOf(s))
 	return d, c.try(s, d)
+}
+
+// dropOwnAddress removes PGHOST and PGPORT if they only say where a Postgres is anyway. It has them when it shares its
+// variables with its clients.
+func (c *converter) dropOwnAddress(s types.ServiceConfig, d *database) {
+	own := []string{s.Name, c.vars.value(s.ContainerName), "localhost", "127.0.0.1"}
+	if slices.Contains(own, c.vars.value(d.env["PGHOST"])) {
+		delete(d.env, "PGHOST")
+	}
+	if c.vars.value(d.env["PGPORT"]) == "5432" {
+		delete(d.env, "PGPORT")
+	}
 }
 
 // ofDatabases matches the variables that the images of databases read.
