@@ -205,6 +205,7 @@ func (c *converter) convert(model map[string]any) {
 			c.service(s)
 		}
 	}
+	c.checkBaseImages()
 	c.publish()
 	c.forgetEmpty()
 	c.noteCopies()
