@@ -14,6 +14,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"slipway/agent/dns"
+	"slipway/api"
 )
 
 // stranger is the address of every name on the simulated internet, where somebody owns the domains "shop" and "blog".
@@ -147,5 +148,14 @@ func TestPatienceIsUpToTheImage(t *testing.T) {
 		if options, ok := strings.CutPrefix(strings.TrimSpace(line), "options "); ok && options != "ndots:2" {
 			t.Errorf("processes get the options %q", options)
 		}
+	}
+}
+
+func TestOwnDNSSettingsComeAfterThoseOfTheRack(t *testing.T) {
+	n := &Network{cfg: Config{Domain: "test.local"}}
+	own := &api.DNSConfig{Nameservers: []string{"192.0.2.53"}, Searches: []string{"corp.example"}, Ndots: new(0)}
+	want := fmt.Sprintf("nameserver %s\nnameserver 192.0.2.53\nsearch shop.test.local corp.example\noptions ndots:0\n", n.Gateway())
+	if got := string(n.ResolvConf("shop", own)); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
