@@ -60,31 +60,66 @@ func (n *Network) add(ctx context.Context, id api.ProcessID) (Endpoint, error) {
 	return e, ctx.Err()
 }
 
-// Remove removes the network of a process. It is no error if there is none.
+// Remove removes the network of a process. It is no error if there is none. Other processes need not wait for it, but
+// Add for the same one must.
 func (n *Network) Remove(ctx context.Context, id api.ProcessID) error {
 	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.remove(ctx, id)
-}
-
-// remove unpublishes the ports first, so that none leads to an address that another process may get.
-func (n *Network) remove(ctx context.Context, id api.ProcessID) error {
-	if err := n.unpublish(ctx, id); err != nil {
+	addr, err := n.beginRemoval(ctx, id)
+	n.mu.Unlock()
+	if err == nil {
+		err = n.disconnect(id, addr)
+	}
+	if err != nil {
 		return err
 	}
-	addr := n.addrs[id]
-	if !addr.IsValid() {
-		addr, _ = n.address(filepath.Join(n.namespaces(), string(id))) // an error: it has no network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.removeNamespace(id)
+}
+
+// remove is Remove for a caller that holds the lock.
+func (n *Network) remove(ctx context.Context, id api.ProcessID) error {
+	addr, err := n.beginRemoval(ctx, id)
+	if err == nil {
+		err = n.disconnect(id, addr)
 	}
+	if err != nil {
+		return err
+	}
+	return n.removeNamespace(id)
+}
+
+// beginRemoval returns the address of a process, if it has one, and keeps it taken until removeNamespace. It
+// unpublishes the ports, so that none leads to an address that another process may get.
+func (n *Network) beginRemoval(ctx context.Context, id api.ProcessID) (netip.Addr, error) {
+	return n.addressOf(id), n.unpublish(ctx, id)
+}
+
+// addressOf returns the address of a process, and remembers it. It is not valid if the process has no network.
+func (n *Network) addressOf(id api.ProcessID) netip.Addr {
+	if _, known := n.addrs[id]; !known {
+		if addr, err := n.address(filepath.Join(n.namespaces(), string(id))); err == nil {
+			n.addrs[id] = addr
+		}
+	}
+	return n.addrs[id]
+}
+
+// disconnect deletes the link of a process, and tells the others. For both, the kernel waits until all processors
+// have passed a quiet state, which takes tens of milliseconds. It needs no lock.
+func (n *Network) disconnect(id api.ProcessID, addr netip.Addr) error {
 	if link, err := netlink.LinkByName(vethName(id)); err == nil {
 		if err := netlink.LinkDel(link); err != nil && !errors.Is(err, unix.ENODEV) {
 			return fmt.Errorf("remove link of process %s: %w", id, err)
 		}
 	}
-	if err := n.removeNamespace(id); err != nil || !addr.IsValid() {
-		return err
+	if !addr.IsValid() {
+		return nil
 	}
-	return n.announceGone(addr)
+	if err := n.announceGone(addr); err != nil { // clients then wait longer, which is no reason to keep the network
+		n.cfg.Log.Warn("end of a process not announced", "process", id, "err", err)
+	}
+	return nil
 }
 
 func (n *Network) removeNamespace(id api.ProcessID) error {
@@ -232,13 +267,9 @@ func (n *Network) free() (netip.Addr, error) {
 		return netip.Addr{}, fmt.Errorf("list namespaces: %w", err)
 	}
 	for _, e := range entries {
-		id := api.ProcessID(e.Name())
-		a, found := n.addrs[id]
-		if !found {
-			if a, err = n.address(filepath.Join(n.namespaces(), e.Name())); err != nil {
-				continue
-			}
-			n.addrs[id] = a
+		a := n.addressOf(api.ProcessID(e.Name()))
+		if !a.IsValid() {
+			continue
 		}
 		used[a] = true
 		if !known && (!n.last.IsValid() || n.last.Less(a)) {

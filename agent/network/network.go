@@ -67,8 +67,8 @@ type Network struct {
 	mu   sync.Mutex // guards creation and removal, because addresses are chosen from those in use
 	mtu  int        // of the bridge and the processes, in bytes
 	last netip.Addr // last assigned address; the next search begins after it
-	// addrs has the addresses that free has found. To look into every namespace each time would make a start slower with
-	// each process of the node.
+	// addrs has the addresses that addressOf has found. To look into every namespace each time would make a start
+	// slower with each process of the node.
 	addrs   map[api.ProcessID]netip.Addr
 	ports   map[api.ProcessID]published
 	peers   []Peer

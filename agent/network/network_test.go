@@ -50,7 +50,7 @@ func exists(name string) bool {
 	return err == nil
 }
 
-func open(t *testing.T, name string) *Network {
+func open(t testing.TB, name string) *Network {
 	t.Helper()
 	if os.Geteuid() != 0 || testing.Short() {
 		t.Skip("needs root")
