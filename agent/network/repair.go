@@ -81,9 +81,9 @@ func (n *Network) watch() (changed chan netlink.RouteUpdate, stop func()) {
 
 // repair restores the rules, links and routes, and logs if the rules had changed.
 func (n *Network) repair(ctx context.Context) {
+	repaired, err := n.repairRules(ctx)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	repaired, err := n.repairRules(ctx)
 	if n.cfg.Cluster.IsValid() {
 		err = errors.Join(err, n.reroute())
 	} else {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,8 +17,8 @@ import (
 	"slipway/e2e/await"
 )
 
-// countNft puts a program in front of nft that counts how often it runs.
-func countNft(t *testing.T) (runs func() int) {
+// countNft puts a program in front of nft that counts how often it runs, and then runs a line of shell.
+func countNft(t *testing.T, line string) (runs func() int) {
 	t.Helper()
 	nft, err := exec.LookPath("nft")
 	if err != nil {
@@ -25,7 +26,7 @@ func countNft(t *testing.T) (runs func() int) {
 	}
 	dir := t.TempDir()
 	list := filepath.Join(dir, "runs")
-	script := fmt.Sprintf("#!/bin/sh\necho >>%s\nexec %s \"$@\"\n", list, nft)
+	script := fmt.Sprintf("#!/bin/sh\necho >>%s\n%s\nexec %s \"$@\"\n", list, line, nft)
 	if err := os.WriteFile(filepath.Join(dir, "nft"), []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func countNft(t *testing.T) (runs func() int) {
 // TestRepairsStartFewPrograms checks that Run starts nft when somebody has changed the rules, but not for each process
 // that starts or ends, nor for each route.
 func TestRepairsStartFewPrograms(t *testing.T) {
-	runs := countNft(t)
+	runs := countNft(t, "")
 	n := open(t, "routes"+t.TempDir())
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -85,4 +86,26 @@ func TestRepairsStartFewPrograms(t *testing.T) {
 		text, err := nft(t.Context(), "", "list", "table", "ip", n.table)
 		return fmt.Sprint(text, err), err == nil
 	})
+}
+
+// TestProcessesStartWhileRulesAreChecked holds nft back, as a machine with many rules does.
+func TestProcessesStartWhileRulesAreChecked(t *testing.T) {
+	hold := filepath.Join(t.TempDir(), "hold")
+	runs := countNft(t, "while [ -e "+hold+" ]; do sleep 0.05; done")
+	n := openAndClose(t)
+	n.repair(t.Context()) // which remembers the rules
+	_, err := nft(t.Context(), "table ip other\ndelete table ip other\n", "-f", "-")
+	if err := errors.Join(err, os.WriteFile(hold, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	before := runs()
+	var repair sync.WaitGroup
+	repair.Go(func() { n.repair(t.Context()) })
+	defer repair.Wait()
+	defer os.Remove(hold)
+	await.For(t, "check", time.Minute, func() (string, bool) { return fmt.Sprint(runs()), runs() > before })
+	rescue := time.AfterFunc(time.Minute, func() { os.Remove(hold) })
+	if mustAdd(t, n, "p1"); !rescue.Stop() {
+		t.Error("the process has waited for nft")
+	}
 }

@@ -141,13 +141,33 @@ func (n *Network) applyRules(ctx context.Context) error {
 	return err
 }
 
-// repairRules writes the table again if it is missing, or differs from its first listing after the last write. It
-// starts no program while nobody has changed any rules of the machine.
-func (n *Network) repairRules(ctx context.Context) (repaired bool, err error) {
+// rulesIntact reports whether the table is as it was last listed. It starts no program while nobody has changed any
+// rules of the machine. But the firewall does that for each process, so nft runs without the lock, which starts need.
+func (n *Network) rulesIntact(ctx context.Context) bool {
 	generation := rulesGeneration() // first: the next check sees what changes from now on
-	if generation != "" && n.listed != "" && n.generation == generation {
+	n.mu.Lock()
+	listed, unchanged := n.listed, generation != "" && n.generation == generation
+	n.mu.Unlock()
+	if listed == "" || unchanged {
+		return listed != ""
+	}
+	if now, err := nft(ctx, "", "list", "table", "ip", n.table); err != nil || now != listed {
+		return false
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.generation = generation
+	return true
+}
+
+// repairRules writes the table again if it is missing, or differs from its first listing after the last write.
+func (n *Network) repairRules(ctx context.Context) (repaired bool, err error) {
+	if n.rulesIntact(ctx) {
 		return false, nil
 	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	generation := rulesGeneration()
 	now, gone := nft(ctx, "", "list", "table", "ip", n.table)
 	if gone == nil && (n.listed == "" || n.listed == now) {
 		n.listed, n.generation = now, generation
