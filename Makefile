@@ -98,13 +98,20 @@ AXE = axe-core-4.14.1
 
 ## test: everything that CI runs; anew each time, for Go does not see that programs have changed which tests build
 test: export RAPID_SEED = 1# the same cases in each run; `make properties` looks for new ones
+test: export GOGC = 200
 test: install lint race
 	@scripts/install.sh git rsyslogd mkfs.ext4 systemd-analyze lexgrog dh_bash-completion zsh fish
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
-	GOGC=200 $(GO) test -vet=off -count=1 -p $$(($(TOGETHER) + 1)) -timeout 40m -artifacts -outputdir bin/artifacts $(FIRST) $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy $(RACED))")
+	$(GO) list -export -deps -test $(UNRACED) >/dev/null
+	$(GO) test -vet=off -count=1 -timeout 30m ./e2e/programs
+	$(GO) test -vet=off -count=1 -p $$(($(TOGETHER) + 1)) -timeout 40m -artifacts -outputdir bin/artifacts $(FIRST) $(UNRACED)
+
+# These are compiled, and the programs of all versions are built, before the first rack starts. Each daemon of a rack has
+# a session of its own, so the kernel gives it as much processor time as all compilers together.
+UNRACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy ./e2e/programs $(RACED))")
 
 # Many tests wait most of the time: one package more than processors runs at once, and two more beside real racks.
-# There is more memory than processor time, so these tests collect garbage less often (GOGC).
+# There is more memory than processor time, so compilers and tests collect garbage less often (GOGC).
 # Pictures of the console are in bin/artifacts afterwards.
 TOGETHER := $(shell expr $$(nproc) + 1)
 

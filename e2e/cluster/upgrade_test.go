@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,28 +15,13 @@ import (
 	"slipway/raftstore/state"
 )
 
-// nextVersion is what the programs of the next version call themselves, presentVersion the present ones.
-const nextVersion, presentVersion = "next", "dev"
-
-// buildNext builds the next version of the programs that run on machines: one format and one
-// protocol further (raftstore/state/format_next.go).
-func buildNext(t *testing.T) (dir string) {
-	t.Helper()
-	dir = filepath.Join(programs.Need(t), nextVersion)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	err := programs.Build(dir, "-tags", "slipway_next", "-ldflags", "-s -X main.version="+nextVersion, "slipway/cmd/slipwayd", "slipway/cmd/sliplog")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
+// presentVersion is what the present programs call themselves.
+const presentVersion = "dev"
 
 // TestUpgrade takes a rack of the last release to the present one, and on to the next, in part back,
 // and there again, machine by machine and under load: no request fails, and no process is touched by it.
 func TestUpgrade(t *testing.T) {
-	present, next, released := programs.Need(t), buildNext(t), programs.LastRelease().Programs(t)
+	present, next, released := programs.Need(t), programs.Next(t), programs.LastRelease().Programs(t)
 	r := start(t, released, 3, 3)
 	r.Tools = present
 	r.deploy("shop", copies)

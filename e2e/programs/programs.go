@@ -49,6 +49,19 @@ var current = sync.OnceValues(func() (string, error) {
 		"slipway/e2e/rack/testapp")
 })
 
+// Next returns a directory with the next version of the programs that run on machines: one format and one protocol
+// further (raftstore/state/format_next.go). It is named like the version.
+func Next(t testing.TB) (dir string) {
+	t.Helper()
+	dir = filepath.Join(Need(t), "next")
+	err := Build(dir, "-tags", "slipway_next", "-ldflags", "-s -X main.version=next", "slipway/cmd/slipwayd",
+		"slipway/cmd/sliplog")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 // Env returns an environment for a CLI that knows only the racks in the given configuration file, and not the one that
 // the user of this machine works with.
 func Env(config string) []string {
