@@ -113,6 +113,7 @@ func TestMakeUpAndDown(t *testing.T) {
 	})
 
 	contains(t, "make down without a rack", run("make", "down"), "no rack in "+dir)
+	shareImages(t, dir)
 	out := run("make", "up")
 	m := regexp.MustCompile(`hello answers at (\S+)`).FindStringSubmatch(out)
 	if m == nil {
@@ -136,4 +137,17 @@ func TestMakeUpAndDown(t *testing.T) {
 		t.Errorf("make up after down deploys again:\n%s", out)
 	}
 	contains(t, "the app", fetch(m[1]), "200 ", "Hello from Slipway")
+}
+
+// shareImages gives a rack the layers of base images that other tests have made, which spares it their downloads.
+func shareImages(t *testing.T, dir string) {
+	t.Helper()
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	unlock, err := programs.Images(dir + "/cache")
+	if err != nil {
+		t.Fatal(err)
+	}
+	unlock() // two may make a layer at once; they must not all wait for make
 }
