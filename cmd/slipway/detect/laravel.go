@@ -90,7 +90,7 @@ func (p *php) laravelVariables(example map[string]string) {
 		p.set("DB_CONNECTION", "sqlite", from)
 		p.set("DB_DATABASE", "/var/www/html/storage/app/database.sqlite", from)
 	}
-	if p.mentions(`Mail::|->notify\(|implements .*MustVerifyEmail|Password::send`, ".php") {
+	if p.mentions(`Mail::|->notify\(|implements .*MustVerifyEmail|Password::send|Features::resetPasswords`, ".php") {
 		p.check("the app sends mail: set MAIL_MAILER and the other variables of config/mail.php with slipway env set")
 	}
 }
