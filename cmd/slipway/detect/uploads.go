@@ -51,6 +51,21 @@ func (l *detector) keepFiles() {
 			"let the user of the image write there", saver)
 	}
 	l.keepWritten()
+	if kept {
+		l.checkServed()
+	}
+}
+
+// checkServed names a source that looks for uploads on the disk of another platform, and not in their volume.
+func (l *detector) checkServed() {
+	const served = `(?:express\.static\(|http\.Dir\(|send_from_directory\(|StaticFiles\(directory=)["'](/[\w/-]+)["']`
+	for name, text := range l.sources(programEndings...) {
+		for _, dir := range findAll(served, when(inProduction(name), text)) {
+			if matches(uploadsName, path.Base(dir)) && !l.keeps(path.Clean(dir)) && !l.ownKeeps(dir) {
+				l.doubt("%s serves uploads from %s, and the app saves them elsewhere: change that to their directory", name, dir)
+			}
+		}
+	}
 }
 
 // ownKeeps reports whether the app's own image will get a volume that has a directory.
