@@ -335,3 +335,13 @@ a.js sign(process.env.JWT_SECRET)\napp.listen(80)`)
 		}
 	}
 }
+
+func TestReviewNamesMissingAddresses(t *testing.T) {
+	source := files(`package.json {"scripts": {"start": "node a.js"}}
+a.js link(process.env.SITE_DOMAIN || "localhost:3000")\napp.listen(80)`)
+	for variables, want := range map[string]int{"": 1, "    SITE_DOMAIN: a.example": 0} {
+		if got := Review(source, Options{}, "compose.yaml", "    build: .\n"+variables); len(got) != want {
+			t.Errorf("%q: %q", variables, got)
+		}
+	}
+}

@@ -19,6 +19,7 @@ func Review(files fs.FS, o Options, compose, manifest string) []string {
 			orFromSource)
 	default:
 		r.secrets(p)
+		r.addresses(p)
 		r.data(p)
 		return append(r.Checks, p.doubts...)
 	}
@@ -58,6 +59,17 @@ func (r review) secrets(p *Proposal) {
 	if len(names) > 0 {
 		r.check("the source reads secrets that %s does not set: %s; list them under environment and generate in "+
 			"slipway.yml, %s", r.compose, strings.Join(names, ", "), orFromSource)
+	}
+}
+
+// addresses names the variables that tell the app where its users reach it, if the manifest lacks them.
+func (r review) addresses(p *Proposal) {
+	for _, v := range p.Environment {
+		name, value, _ := strings.Cut(v, "=")
+		if kind := find(`^\$\{SERVICE_(URL|HOST)_WEB\}/?$`, value); kind != "" && !strings.Contains(r.manifest, name) {
+			r.check("%s does not set %s, so links may lead to localhost: set it to ${SERVICE_%s_NAME} in slipway.yml, "+
+				"where NAME is the service", r.compose, name, kind)
+		}
 	}
 }
 

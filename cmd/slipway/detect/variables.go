@@ -216,8 +216,6 @@ func (l *detector) fill(name string, u *use) bool {
 	case matches(`(?:^|_)(?:DB|DATABASE)_(?:DIALECT|TYPE|DRIVER)$`, name) && l.database() != nil && u.read &&
 		(example == "" && u.bare || isSQL(example) && !l.databaseIs(family(example))):
 		l.set(name, family(l.database().Type), u.from)
-	case matches(`^(?:SERVER_NAME|(?:APP|SITE)_DOMAIN)$`, name) && u.strict && !l.has("composer.json"):
-		l.set(name, ownHost, u.from)
 	case matches(`CSRF_TRUSTED_ORIGINS$`, name):
 		l.set(name, ownURL, u.from)
 	case matches(`^(?:(?:APP|SERVER|HTTP|LISTEN|BIND)_)?HOST$`, name):
@@ -246,6 +244,10 @@ func (l *detector) ownAddress(name string, u *use) string {
 		matches(whole+`|^(?:(?:APP|PUBLIC|SITE)_(?:HOST|DOMAIN|ORIGIN)|DOMAIN(?:_URL)?|HOST_URL|URL)$`, name) &&
 			matches(near+`/?$`, example):
 		return ownURL + when(strings.HasSuffix(example, "/"), "/")
+	case matches(`^(?:(?:APP|SITE|PUBLIC|DEFAULT)_DOMAIN|(?:URL|PUBLIC)_HOST)$`, name) &&
+		(u.strict || matches(`^(?:`+local+`)[:\d]*$`, example)) && !matches(`://`, example),
+		name == "SERVER_NAME" && u.strict && !l.has("composer.json"):
+		return ownHost
 	case matches(`(?:CALLBACK|REDIRECT)_UR[LI]$`, name) && matches(near+`/[\w/-]*callback[\w/-]*$`, example):
 		return ownURL + find(near+`(.*)`, example)
 	}
