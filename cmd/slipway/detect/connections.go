@@ -2,6 +2,7 @@ package detect
 
 import (
 	"cmp"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -144,6 +145,10 @@ func (l *detector) databaseAddress(scheme, example string) string {
 
 // sqliteAddress moves the file of SQLite into a volume, if an example shows how the app wants to be told.
 func (l *detector) sqliteAddress(name, example string) string {
+	if file := l.compose.env[name]; path.IsAbs(file) && l.ownKeeps(file) { // the authors have put it into a volume
+		l.sqliteKept = true
+		return file
+	}
 	if example == "" && matches(`^(?:SQLITE_)?(?:DB|DATABASE|SQLITE)_(?:PATH|FILE)$`, name) {
 		example = "app.db"
 	}

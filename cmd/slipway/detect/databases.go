@@ -30,7 +30,7 @@ func family(kind string) string {
 		return "mysql"
 	case "valkey", "rediss":
 		return "redis"
-	case "sqlite3", "file":
+	case "sqlite3", "better-sqlite3", "file":
 		return "sqlite"
 	case "mongo":
 		return "mongodb"
