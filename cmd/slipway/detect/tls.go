@@ -14,7 +14,7 @@ const tlsOption = `(\bssl["']?\]? *(?::|=>?) *)` +
 	`[\w.]*(?:(?i:prod)\w*|_URL) *(?:\?[^.?]|&&)|[\w.]+ *===? *["']prod)`
 
 // tlsTemplate matches the end of a template for an address that asks for it.
-const tlsTemplate = "[?&]sslmode=require`"
+const tlsTemplate = "([?&]sslmode=require)`"
 
 // patchTLS lets the image's copy of JavaScript do without TLS while PGSSLMODE says so. A database outside the rack
 // must not lose its TLS unnoticed, so a check says this.
@@ -23,7 +23,8 @@ func (n *node) patchTLS() {
 		return
 	}
 	for name, text := range n.sources(scriptEndings...) {
-		if !strings.Contains(text, "process.env") || matches(`(?i)mail|smtp|redis|kafka|mongo`, name+text) {
+		if !strings.Contains(text, "process.env") || matches(`(?i)mail|smtp|redis|kafka|mongo`, name+text) &&
+			matches(tlsOption, text) { // the option may be for that other server
 			continue
 		}
 		var steps []string
@@ -34,9 +35,9 @@ func (n *node) patchTLS() {
 				steps = append(steps, step)
 			}
 		}
-		if matches(tlsTemplate, text) {
-			const mode = `sslmode=${process.env.PGSSLMODE || "require"}`
-			steps = append(steps, n.replaceStep(name, "sslmode=require`", mode+"`"))
+		for _, query := range slices.Compact(findAll(tlsTemplate, text)) { // the rack's address has a query already
+			unless := `${process.env.PGSSLMODE === "disable" ? "" : "` + query + `"}`
+			steps = append(steps, n.replaceStep(name, query+"`", unless+"`"))
 		}
 		if len(steps) > 0 {
 			n.patch += strings.Join(steps, "")
