@@ -138,7 +138,7 @@ func (l *detector) readLine(file, line string, branch bool) {
 				continue
 			}
 			if matches(`^["']?[\])]*\s*(?:[!=]=|=[^=]|&&|\?[ .]|\.(?:present|blank|nil|is_ok)\b)`, after) ||
-				matches(`(?:\bif|\bunless|!|Boolean\(|\bbool\()[\s(!]*[\w.]*[(\[]?["']?$`, before) {
+				matches(`(?:\bif|\bunless|!|Boolean\(|(?:\b|_|to)[bB]ool\()[\s(!]*[\w.]*[(\[]?["']?$`, before) {
 				continue // it is only tested, or set
 			}
 			first := find(`\b([A-Z][A-Z0-9_]+)["'\])]* *(?:\|\||\?\?|\bor\b) *[\w.]*[(\[]?["']?$`, before)
