@@ -91,6 +91,7 @@ func (p *python) needs() {
 		p.django(found)
 	} else {
 		p.databases(found)
+		p.addDriver(found)
 		p.alchemy()
 		p.ownTables = p.ownTables || p.list.has("python-fasthtml")
 		p.answers(".py")
@@ -119,6 +120,23 @@ func (p *python) drivers() []driver {
 		found = append(found, driver{"sqlite", name})
 	}
 	return found
+}
+
+// addDriver is for an app that gets Postgres from the file of another platform. SQLAlchemy brings no driver for it.
+func (p *python) addDriver(found []driver) {
+	const name = "psycopg2-binary"
+	switch {
+	case !p.databaseIs("postgres") || !p.list.hasAny("sqlalchemy", "flask-sqlalchemy", "sqlmodel"),
+		slices.ContainsFunc(found, func(d driver) bool { return d.kind == "postgres" }),
+		matches(`psycopg|asyncpg|\[postgres`, p.code(p.list.file)):
+	case p.own == nil:
+		p.extra = append(p.extra, name)
+		p.list.add(name)
+	case !matches(`psycopg|asyncpg`, p.code(p.own.file)):
+		p.lacks = "a driver for Postgres"
+		p.check("the image has no driver for Postgres: add %s to %s, and run slipway init again without slipway.yml",
+			name, p.list.file)
+	}
 }
 
 // rqWorker adds the service that works off the queues which the source names.
