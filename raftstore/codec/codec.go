@@ -8,18 +8,16 @@ import (
 	"reflect"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"slipway/api"
-	"slipway/api/pb"
 	"slipway/raftstore/state"
 )
 
 // Kind describes a command in the log.
 type Kind struct {
 	Typ   reflect.Type
-	Since uint32 // the format that added it
-	Late  bool   // it has fields that were added later; see since.go
+	Since uint32   // the format that added it
+	Late  bool     // it has fields that were added later; see since.go
+	flat  []string // see flat.go
 }
 
 // Schema is what one version of the program reads and writes. A command in the log is marked with the oldest format
@@ -48,7 +46,7 @@ func newSchema(newest, format uint32, commands []state.Command, later map[uint32
 	add := func(format uint32, commands []state.Command) {
 		for _, c := range commands {
 			t := reflect.TypeOf(c)
-			d.Kinds[c.Type()] = Kind{Typ: t, Since: format, Late: HasLate(t)}
+			d.Kinds[c.Type()] = Kind{Typ: t, Since: format, Late: HasLate(t), flat: flatStarts(t)}
 		}
 	}
 	add(format, commands)
@@ -84,51 +82,43 @@ func (d *Schema) Needs(c state.Command) (format uint32, what string) {
 func (d *Schema) Encode(entries []state.Entry) ([]byte, error) { return d.EncodeFor(d.Newest, entries) }
 
 // EncodeFor writes entries as one Raft entry for a rack with some format. Each is marked with the format that it needs.
-func (d *Schema) EncodeFor(rack uint32, entries []state.Entry) ([]byte, error) {
-	batch := &pb.Batch{Command: make([]*pb.Command, len(entries))}
-	for i, e := range entries {
+func (d *Schema) EncodeFor(rack uint32, entries []state.Entry) (batch []byte, err error) {
+	for i := range entries {
+		e := &entries[i]
 		format, _ := d.Needs(e.Command)
 		if _, ok := e.Command.(state.UpdateProcesses); ok && rack >= reportFormat {
 			format = max(format, reportFormat)
 		}
 		body, err := encodeBody(e.Command, format)
+		if err == nil {
+			batch, err = appendEnvelope(batch, e, format, body)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("encode command %s: %w", e.Command.Type(), err)
 		}
-		batch.Command[i] = &pb.Command{
-			Version: format, Type: e.Command.Type(), RequestId: string(e.Request),
-			At: e.At.UnixNano(), Actor: e.Actor, Reason: e.Reason, Body: body,
-		}
 	}
-	b, err := proto.Marshal(batch)
-	if err != nil {
-		return nil, fmt.Errorf("encode batch: %w", err)
-	}
-	return b, nil
+	return batch, nil
 }
 
 // Decode reads a Raft entry. If a newer version wrote it, the error says so.
 func (d *Schema) Decode(b []byte) ([]state.Entry, error) {
-	var batch pb.Batch
-	if err := proto.Unmarshal(b, &batch); err != nil {
-		return nil, fmt.Errorf("decode batch: %w", err)
-	}
-	if len(batch.ProtoReflect().GetUnknown()) > 0 {
-		return nil, Newer("an entry has more than commands")
-	}
-	entries, bodies := make([]state.Entry, len(batch.Command)), newBodies()
-	for i, c := range batch.Command {
-		if len(c.ProtoReflect().GetUnknown()) > 0 {
-			return nil, Newer(fmt.Sprintf("the envelope of command %q has a field that is not known here", c.Type))
-		}
-		command, err := d.decodeBody(bodies, c.Type, c.Version, c.Body)
+	entries, bodies := make([]state.Entry, 0, countEnvelopes(b)), newBodies()
+	for actor := ""; len(b) > 0; {
+		c, rest, err := nextEnvelope(b)
 		if err != nil {
 			return nil, err
 		}
-		entries[i] = state.Entry{
-			Request: api.RequestID(c.RequestId), At: time.Unix(0, c.At).UTC(), Actor: c.Actor,
-			Reason: c.Reason, Command: command,
+		command, err := d.decodeBody(bodies, c.kind, c.version, c.body)
+		if err != nil {
+			return nil, err
 		}
+		if actor != string(c.actor) {
+			actor = string(c.actor)
+		}
+		b, entries = rest, append(entries, state.Entry{
+			Request: api.RequestID(c.request), At: time.Unix(0, c.at).UTC(), Actor: actor,
+			Reason: string(c.reason), Command: command,
+		})
 	}
 	return entries, nil
 }
@@ -153,8 +143,8 @@ func encodeBody(c state.Command, format uint32) ([]byte, error) {
 }
 
 // decodeBody reads a command.
-func (d *Schema) decodeBody(from *bodies, name string, format uint32, body []byte) (state.Command, error) {
-	k, ok := d.Kinds[name]
+func (d *Schema) decodeBody(from *bodies, name []byte, format uint32, body []byte) (state.Command, error) {
+	k, ok := d.Kinds[string(name)]
 	if !ok || format > d.Newest {
 		return nil, Newer(fmt.Sprintf("command %q needs format %d, this program reads up to %d", name, format, d.Newest))
 	}
@@ -167,7 +157,10 @@ func (d *Schema) decodeBody(from *bodies, name string, format uint32, body []byt
 		c, err = decodeReports(body, from)
 	default:
 		v := reflect.New(k.Typ)
-		err = from.next(body, v.Interface())
+		if k.flat == nil || !readFlat(body, k.flat, v.Elem()) {
+			v.Elem().SetZero()
+			err = from.next(body, v.Interface())
+		}
 		c = v.Elem().Interface().(state.Command)
 	}
 	if err != nil {

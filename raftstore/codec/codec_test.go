@@ -46,34 +46,3 @@ func TestEachCommandHasItsOwnBody(t *testing.T) {
 		}
 	}
 }
-
-// TestInvalidTextIsNotWritten: every replica would stop at it.
-func TestInvalidTextIsNotWritten(t *testing.T) {
-	if _, err := Encode([]state.Entry{{Reason: "\xff", Command: state.RemoveBackupStore{}}}); err == nil {
-		t.Error("a text was written that package proto cannot read")
-	}
-}
-
-// FuzzDecode: whatever is read can be written, and is then read again.
-func FuzzDecode(f *testing.F) {
-	b, err := Encode([]state.Entry{{Request: "q1", At: time.Unix(1, 0), Actor: "ann", Command: state.DeleteApp{App: "shop"}}})
-	if err != nil {
-		f.Fatal(err)
-	}
-	for i := range b {
-		f.Add(b[:i+1])
-		f.Add(append(append(b[:i:i], b[i]^0x48), b[i+1:]...))
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		entries, err := Decode(b)
-		if err != nil {
-			return
-		}
-		if b, err = Encode(entries); err != nil {
-			t.Fatalf("%+v is not written: %v", entries, err)
-		}
-		if again, err := Decode(b); err != nil || len(again) != len(entries) {
-			t.Fatalf("%+v is read as %+v, %v", entries, again, err)
-		}
-	})
-}

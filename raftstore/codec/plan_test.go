@@ -85,12 +85,12 @@ func FuzzPlan(f *testing.F) {
 
 // TestPlansOfVersion1: plans that an older version of the program wrote can still be read.
 func TestPlansOfVersion1(t *testing.T) {
-	got, err := Current.decodeBody(newBodies(), "apply_plan", 1, []byte(`{"Index": 3, "Stop": [{"process": "p1", "reason": "r"}]}`))
+	got, err := Current.decodeBody(newBodies(), []byte("apply_plan"), 1, []byte(`{"Index": 3, "Stop": [{"process": "p1", "reason": "r"}]}`))
 	want := state.ApplyPlan{Index: 3, Stop: []api.Stop{{Process: "p1", Reason: "r"}}}
 	if err != nil || !reflect.DeepEqual(got, state.Command(want)) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if _, err := Current.decodeBody(newBodies(), "apply_plan", Current.Newest+1, nil); err == nil {
+	if _, err := Current.decodeBody(newBodies(), []byte("apply_plan"), Current.Newest+1, nil); err == nil {
 		t.Error("a newer version was read")
 	}
 }

@@ -69,7 +69,7 @@ func TestReportsKeepTheirJSON(t *testing.T) {
 		}
 	})
 	later := []byte(`{"Node":"n1","Statuses":{"p1":{"state":"running","mood":"good"}}}`)
-	if c, err := Current.decodeBody(newBodies(), "update_processes", state.FormatFirst, later); err == nil {
+	if c, err := Current.decodeBody(newBodies(), []byte("update_processes"), state.FormatFirst, later); err == nil {
 		t.Errorf("an unknown field was left out: %+v", c)
 	}
 }
