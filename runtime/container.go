@@ -88,6 +88,9 @@ type Spec struct {
 	Labels map[string]string
 
 	Network Network
+	// Connect, if it is set, returns what replaces Network. Create makes the file system meanwhile, and fails with its
+	// error. Create may call it more than once, but never after it has returned.
+	Connect func() (Network, error)
 	Mounts  []Mount
 	Files   []File
 	// Devices are absolute paths of device nodes on the host, or of links to them. The process sees them at the same

@@ -101,10 +101,6 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 	if err := c.expect(a); err != nil {
 		return "", err
 	}
-	network, addr, err := c.Networks.Add(ctx, a)
-	if err != nil {
-		return "", fmt.Errorf("network of process %s: %w", a.Process, err)
-	}
 	defer func() {
 		if err != nil {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopSlack)
@@ -119,7 +115,12 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 	if err != nil {
 		return "", err
 	}
-	spec.Network = network
+	spec.Connect = func() (network runtime.Network, err error) {
+		if network, addr, err = c.Networks.Add(ctx, a); err != nil {
+			err = fmt.Errorf("network: %w", err)
+		}
+		return network, err
+	}
 	err = c.Runtime.Create(ctx, spec)
 	if api.CodeOf(err) == api.CodeConflict {
 		// The container is left from before a crash and was never started.

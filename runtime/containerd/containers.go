@@ -7,9 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,7 +15,7 @@ import (
 	"github.com/containerd/containerd/api/types/task"
 	"github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/core/containers"
-	"github.com/containerd/containerd/v2/pkg/cio"
+	"github.com/containerd/containerd/v2/core/leases"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
 
@@ -25,127 +23,12 @@ import (
 	"slipway/runtime"
 )
 
-// undoTime limits the cleanup after a failed Create.
-const undoTime = 20 * time.Second
-
 // The engine's own labels. Callers never see them.
 const (
 	labelOurs  = "slipway.internal/"
 	labelImage = labelOurs + "image"
 	labelLog   = labelOurs + "log"
 )
-
-// Create creates a container with its task, ready to start.
-func (e *Engine) Create(ctx context.Context, s runtime.Spec) error {
-	if err := runtime.CheckID(s.ID); err != nil {
-		return err
-	}
-	end, err := e.creating.take(ctx)
-	if err != nil {
-		return err
-	}
-	defer end()
-	err = e.create(ctx, s, e.cfg.Runtime)
-	if e.cfg.Runtime == "" || err == nil || !strings.Contains(err.Error(), "OCI runtime create failed") {
-		return err
-	}
-	// crun cannot do all that runc can, such as a mount on a link that leads nowhere. It may also have been removed.
-	if err := e.create(ctx, s, ""); err != nil {
-		return err
-	}
-	e.cfg.Log.Warn("runc has created what crun could not", "process", s.ID, "err", err)
-	return nil
-}
-
-// create is Create with an OCI runtime. containerd stores that with the container, which keeps it until its end.
-func (e *Engine) create(ctx context.Context, s runtime.Spec, program string) (err error) {
-	img, d, err := e.image(ctx, s.Image)
-	if err != nil {
-		return err
-	}
-	opts, err := e.options(&s, d)
-	if err != nil {
-		return err
-	}
-	labels := map[string]string{}
-	for k, v := range s.Labels {
-		labels[k] = v
-	}
-	labels[labelImage], labels[labelLog] = s.Image, s.Log.Dir
-	ct, err := e.client.NewContainer(ctx, string(s.ID), withRuntime(program),
-		client.WithImage(img), client.WithSnapshotter(snapshotter), withSnapshot(s.ID, d.layers),
-		client.WithContainerLabels(labels), client.WithNewSpec(opts...))
-	if errdefs.IsAlreadyExists(err) {
-		return api.Errorf(api.CodeConflict, "container %s exists already: %w", s.ID, err)
-	}
-	defer func() {
-		if err != nil {
-			undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)
-			defer cancel()
-			err = errors.Join(err, e.Remove(undo, s.ID))
-		}
-	}()
-	if err != nil {
-		return fmt.Errorf("container %s: %w", s.ID, classify(err))
-	}
-	if err := errors.Join(e.keepExit(ctx, s.ID), e.writeFiles(&s), e.fill(ctx, &s)); err != nil {
-		return err
-	}
-	if err := newTask(ctx, ct, e.output(&s)); err != nil {
-		return startError(s.ID, err)
-	}
-	return e.unmountFiles(s.ID)
-}
-
-// withSnapshot creates the snapshot of a container on top of the layers of its image. Unlike client.WithNewSnapshot, it
-// need not ask the daemon which these are.
-func withSnapshot(id api.ProcessID, layers string) client.NewContainerOpts {
-	return func(ctx context.Context, c *client.Client, ct *containers.Container) error {
-		ct.SnapshotKey = string(id)
-		_, err := c.SnapshotService(snapshotter).Prepare(ctx, ct.SnapshotKey, layers)
-		return err
-	}
-}
-
-// earlierTask matches what containerd says if it still has the directory of an earlier task.
-var earlierTask = regexp.MustCompile(`io\.containerd\.runtime\.v2\.task/.*: file exists$`)
-
-// newTask creates the task of a container. If an agent is killed while it does so, containerd cleans up what it has
-// begun, and refuses a new task until then. The next agent may be faster, so it waits.
-func newTask(ctx context.Context, ct client.Container, output cio.Creator) error {
-	for end := time.Now().Add(undoTime); ; {
-		_, err := ct.NewTask(ctx, output)
-		switch {
-		case err == nil || !earlierTask.MatchString(err.Error()):
-			return err
-		case time.Now().After(end):
-			return fmt.Errorf("%w: an earlier task of this container stays: %w", errdefs.ErrUnavailable, err)
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
-}
-
-// output connects the task's streams to the log writer, or to pipes that Attach opens.
-func (e *Engine) output(s *runtime.Spec) cio.Creator {
-	if s.Attach {
-		return e.attachable(s)
-	}
-	if s.Log.Dir == "" {
-		return cio.NullIO
-	}
-	args := map[string]string{"dir": s.Log.Dir}
-	if s.Log.Max > 0 {
-		args["max"] = strconv.FormatInt(int64(s.Log.Max), 10)
-	}
-	if s.TTY {
-		return cio.TerminalBinaryIO(e.cfg.Sliplog, args)
-	}
-	return cio.BinaryIO(e.cfg.Sliplog, args)
-}
 
 // Start runs the main process.
 func (e *Engine) Start(ctx context.Context, id api.ProcessID) (int, error) {
@@ -234,6 +117,7 @@ func (e *Engine) Remove(ctx context.Context, id api.ProcessID) error {
 }
 
 func (e *Engine) remove(ctx context.Context, id api.ProcessID) error {
+	ctx = leases.WithLease(ctx, todaysLease()) // so that it forgets the snapshot
 	ct, err := e.client.LoadContainer(ctx, string(id))
 	switch {
 	case err == nil:

@@ -136,7 +136,7 @@ func fetchError(ref string, err error) error {
 
 // Image returns an unpacked image.
 func (e *Engine) Image(ctx context.Context, ref string) (runtime.ImageInfo, error) {
-	_, d, err := e.image(ctx, ref)
+	d, err := e.image(ctx, ref)
 	return d.info, err
 }
 
@@ -148,19 +148,19 @@ type description struct {
 }
 
 // image returns an unpacked image and its description.
-func (e *Engine) image(ctx context.Context, ref string) (client.Image, description, error) {
+func (e *Engine) image(ctx context.Context, ref string) (description, error) {
 	img, err := e.client.GetImage(ctx, ref)
 	if err != nil {
-		return nil, description{}, fmt.Errorf("image %s: %w", ref, classify(err))
+		return description{}, fmt.Errorf("image %s: %w", ref, classify(err))
 	}
 	d, err := e.description(ctx, img)
 	if err != nil {
-		return nil, d, err
+		return d, err
 	}
 	if _, err := e.client.SnapshotService(snapshotter).Stat(ctx, d.layers); err != nil {
-		return nil, d, fmt.Errorf("image %s is not unpacked: %w", ref, classify(err))
+		return d, fmt.Errorf("image %s is not unpacked: %w", ref, classify(err))
 	}
-	return img, d, nil
+	return d, nil
 }
 
 // description returns the metadata of an image, which is read once.

@@ -44,7 +44,12 @@ func (c *container) ended() bool {
 }
 
 // Create creates a container.
-func (e *Engine) Create(_ context.Context, s runtime.Spec) error {
+func (e *Engine) Create(_ context.Context, s runtime.Spec) (err error) {
+	if s.Connect != nil {
+		if s.Network, err = s.Connect(); err != nil {
+			return err
+		}
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.down != nil {

@@ -301,6 +301,14 @@ func networkFiles(l *testCase) {
 	s.Network = runtime.Network{Hostname: "web-1", Hosts: []byte("10.0.0.1 db\n"),
 		ResolvConf: []byte("nameserver 10.0.0.2\n")}
 	l.expectOutput("given", s, "web-1\n10.0.0.1 db\nnameserver 10.0.0.2\n")
+
+	s = l.sh("hostname")
+	s.Connect = func() (runtime.Network, error) { return runtime.Network{}, api.Errorf(api.CodeExhausted, "no address") }
+	if err := l.Engine.Create(l.ctx(), s); api.CodeOf(err) != api.CodeExhausted {
+		l.Errorf("a container that gets no network: %v", err)
+	}
+	s.Connect = func() (runtime.Network, error) { return runtime.Network{Hostname: "web-2"}, nil }
+	l.expectOutput("made meanwhile, for the same ID", s, "web-2\n")
 }
 
 func networkSpaces(l *testCase) {
