@@ -63,7 +63,7 @@ func (c *converter) callLibrary(ctx context.Context, details types.ConfigDetails
 	model, err = loader.LoadModelWithContext(ctx, details, func(o *loader.Options) {
 		options = o
 		o.SetProjectName(c.vars.project, true)
-		o.SkipResolveEnvironment, o.SkipResolveLabels = true, true
+		o.SkipResolveEnvironment, o.SkipResolveLabels, o.SkipNormalization = true, true, true
 		o.Profiles = c.profiles()
 		o.ResourceLoaders = []loader.ResourceLoader{&includer{converter: c}}
 		o.Interpolate.Substitute = func(text string, m template.Mapping) (string, error) {
@@ -75,9 +75,27 @@ func (c *converter) callLibrary(ctx context.Context, details types.ConfigDetails
 		maps.Copy(o.Interpolate.TypeCastMapping, c.vars.casts())
 	})
 	if err == nil {
+		model["name"] = c.vars.project
+		model, err = normalize(model)
+	}
+	if err == nil {
 		c.project, err = loader.ModelToProject(model, options, details)
 	}
 	return model, err
+}
+
+// normalize lets the library add its defaults, but keeps the arguments of builds. The library has no variables, so it
+// would drop those that are only named.
+func normalize(model map[string]any) (map[string]any, error) {
+	services, _ := model["services"].(map[string]any)
+	for _, service := range services {
+		keys, _ := service.(map[string]any)
+		build, _ := keys["build"].(map[string]any)
+		if args := build["args"]; args != nil {
+			defer func() { build["args"] = args }()
+		}
+	}
+	return loader.Normalize(model, nil)
 }
 
 // chooseFiles finds the directory of the project, reads its .env, and returns the paths of the Compose files.

@@ -10,3 +10,12 @@ func TestADisabledCheckIsNoMistake(t *testing.T) {
 		}
 	}
 }
+
+func TestABuildArgumentThatIsOnlyNamed(t *testing.T) {
+	for _, args := range []string{"[BASE, UNSET]", "{BASE: null, UNSET: null}"} {
+		d := deploy(t, Options{Dir: project(t, "services: {web: {build: {args: "+args+"}}}\n"+
+			"-- .env --\nBASE=busybox\n-- Dockerfile --\nARG BASE\nFROM $BASE\n")})
+		equal(t, d.service(t, "web").Spec.Build.Args, []string{"BASE=busybox"})
+		lacks(t, d.Manifest, "busybox")
+	}
+}
