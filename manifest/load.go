@@ -123,6 +123,7 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 	l.jobServices(m, root.Get("jobs"))
 	l.sharedVolumes(m, root.Get("volumes"))
 	l.order(m)
+	l.baseImages(m)
 	l.names(m)
 	l.callers(m)
 	l.checkConfigs(m, root.Get("configs"))

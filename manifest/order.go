@@ -33,6 +33,7 @@ func (l *loader) order(m *Manifest) {
 		}
 	}
 	at := map[[2]api.ServiceName]*tree.Node{}
+	awaits := map[api.ServiceName][]api.ServiceName{}
 	for i := range m.Services {
 		s := &m.Services[i]
 		if l.needsUpgrade(s.node.Get("dependsOn")) {
@@ -42,16 +43,13 @@ func (l *loader) order(m *Manifest) {
 			d, ok := l.dependency(m, s, f)
 			if edge := [2]api.ServiceName{s.Spec.Name, d.Service}; ok && at[edge] == nil {
 				s.Spec.DependsOn, at[edge] = append(s.Spec.DependsOn, d), f.Value
+				awaits[s.Spec.Name] = append(awaits[s.Spec.Name], d.Service)
 			}
 		}
 	}
-	if way := circle(m); way != nil {
-		names := make([]string, len(way))
-		for i, name := range way {
-			names[i] = string(name)
-		}
+	if way := circle(m, awaits); way != nil {
 		l.Problem(at[[2]api.ServiceName(way[len(way)-2:])], "services wait for each other in a circle: %s",
-			strings.Join(names, " → ")).Hint("remove one of them from dependsOn")
+			arrows(way)).Hint("remove one of them from dependsOn")
 	}
 }
 
@@ -127,8 +125,17 @@ func (m *Manifest) names() (all []string) {
 	return all
 }
 
-// circle returns services of which each waits for the next, and the last is the first again; nil if there are none.
-func circle(m *Manifest) []api.ServiceName {
+// arrows writes a way from service to service.
+func arrows(way []api.ServiceName) string {
+	names := make([]string, len(way))
+	for i, name := range way {
+		names[i] = string(name)
+	}
+	return strings.Join(names, " → ")
+}
+
+// circle returns services of which each needs the next, and the last is the first again; nil if there are none.
+func circle(m *Manifest, needs map[api.ServiceName][]api.ServiceName) []api.ServiceName {
 	cleared := map[api.ServiceName]bool{}
 	var follow func(way []api.ServiceName) []api.ServiceName
 	follow = func(way []api.ServiceName) []api.ServiceName {
@@ -136,9 +143,9 @@ func circle(m *Manifest) []api.ServiceName {
 		if first := slices.Index(way, name); first < len(way)-1 {
 			return way[first:]
 		}
-		if s := m.service(name); s != nil && !cleared[name] {
-			for _, d := range s.Spec.DependsOn {
-				if found := follow(append(way, d.Service)); found != nil {
+		if !cleared[name] {
+			for _, next := range needs[name] {
+				if found := follow(append(way, next)); found != nil {
 					return found
 				}
 			}

@@ -27,6 +27,7 @@ func TestOlderRacksRefuseWhatTheyWouldGetWrong(t *testing.T) {
 		declared + `services: {a: {volumes: ["v/sub:/a"]}}`:                     true,
 		declared + `services: {a: {volumes: ["v:/a"]}}`:                         false,
 		"services: {a: {dependsOn: [b]}, b: {}}":                                true,
+		"services: {a: {build: {images: {base: b}}}, b: {}}":                    true,
 		"services: {a: {once: true}}":                                           true,
 		"services: {a: {aliases: [b]}}":                                         true,
 		"services: {a: {dnsConfig: {ndots: 1}, links: [a], port: 80}}":          false,

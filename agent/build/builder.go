@@ -102,8 +102,12 @@ func (b *Builder) build(ctx context.Context, job Job) (map[api.ServiceName]api.I
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range plans.builds {
-		image, err := b.solve(ctx, &job, p)
+	builds, err := basesFirst(plans.builds)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range builds {
+		image, err := b.solve(ctx, &job, p, images)
 		if err != nil {
 			return nil, err
 		}

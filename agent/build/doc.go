@@ -37,6 +37,7 @@
 //
 // An image in FROM, or the image of a service, is looked for in the rack's registry first, under the same repository
 // ("library/busybox"), and then in its own registry. Results are pushed to the app's repository and named by digest.
+// A name under build.images stands for the result of another service in the same job, which is built first.
 //
 // # Goroutines
 //

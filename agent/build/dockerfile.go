@@ -32,6 +32,7 @@ type plan struct {
 	dockerfile string // below context
 	target     string
 	args       map[string]string
+	bases      map[string]api.ServiceName // see basesOf
 }
 
 // planBuild finds the files of a build stanza in a source.
@@ -77,7 +78,8 @@ func planBuild(source *tree, service *api.ServiceSpec, job *Job) (*plan, error) 
 	if job.Build.Options.Development && stages[developmentStage] {
 		p.target = developmentStage
 	}
-	return p, nil
+	p.bases, err = basesOf(service)
+	return p, err
 }
 
 // asUTF8 converts a file that Windows saved as UTF-16: the engine reads only UTF-8. It ignores nil, and what is no

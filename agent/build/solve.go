@@ -21,8 +21,10 @@ import (
 // zstdLevel is a good compromise: the size of gzip in a tenth of the time (measured with a 134 MB image).
 const zstdLevel = "3"
 
-// solve builds one image and pushes it.
-func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, error) {
+// solve builds one image and pushes it. built has the images of its bases.
+func (b *Builder) solve(
+	ctx context.Context, job *Job, p *plan, built map[api.ServiceName]api.Image,
+) (api.Image, error) {
 	what := "build of service " + joinNames(p.services)
 	contextName := job.namespace() + "." + string(p.services[0])
 	key, err := b.contexts.take(contextName)
@@ -32,6 +34,9 @@ func (b *Builder) solve(ctx context.Context, job *Job, p *plan) (api.Image, erro
 	options, err := solveOptions(job, p, contextName+"/"+key)
 	if err != nil {
 		return api.Image{}, fmt.Errorf("%s: %w", what, err)
+	}
+	for name, service := range p.bases { // by digest, so the cache has nothing of an older base
+		options.FrontendAttrs[contextPrefix+name] = "docker-image://" + built[service].Ref()
 	}
 	lease, release, err := b.engine(ctx)
 	if err != nil {

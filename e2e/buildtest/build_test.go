@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/internal/bases"
 )
 
 func TestBuildPushAndCache(t *testing.T) {
@@ -91,6 +92,24 @@ func TestServicesShareBuildsAndMirror(t *testing.T) {
 	if err != nil || got["cache"].Digest != busybox || got["cache"].Repository != "hello" {
 		t.Fatalf("mirrored %+v, want digest %s, %v", got["cache"], busybox, err)
 	}
+	t.Run("from the image of another service", func(t *testing.T) {
+		from := func(path, name string, service api.ServiceName) *api.BuildSpec {
+			return &api.BuildSpec{Path: path, Args: []string{"BASE=shop-local", bases.Base{Name: name, Service: service}.Arg()}}
+		}
+		for i, word := range []string{"old", "newer", "newer"} {
+			j, out := job(source{
+				"app/Dockerfile": "FROM busybox\nENV OF=web\nCOPY word /\n", "app/word": word,
+				"cron/Dockerfile": "ARG BASE\nFROM $BASE\nRUN echo $OF says $(cat /word) > /said\n",
+				"last/Dockerfile": "FROM busybox\nCOPY --from=cron /said /\nRUN cat /said\n",
+			}, api.ServiceSpec{Name: "last", Build: from("last", "cron", "cron")},
+				api.ServiceSpec{Name: "cron", Build: from("cron", "shop-local:latest", "worker")},
+				api.ServiceSpec{Name: "web", Build: same}, api.ServiceSpec{Name: "worker", Build: same})
+			_, err := b.Build(t.Context(), j)
+			if changed := i < 2; err != nil || strings.Contains(out.String(), "web says "+word) != changed {
+				t.Fatalf("build %d: the steps must run if, and only if, the base has changed: %v\n%s", i+1, err, out)
+			}
+		}
+	})
 }
 
 func TestErrorsTellWhatToDo(t *testing.T) {

@@ -36,6 +36,7 @@ func runKeys() Keys {
 			"path":     matchingReason("a path below the source", values.Below),
 			"manifest": matchingReason("a path below the build's path", values.Below),
 			"args":     listOf(text()),
+			"images":   mapOf(name()).slipwayOnly(),
 			"target":   matching("the name of a build stage", values.Word).slipwayOnly(),
 		})).called("service build"),
 		"image":      matchingReason("an image reference", values.ImageRef),
