@@ -54,6 +54,7 @@ func readPlan(m source.ManifestFile, files *source.Files, env map[string]string)
 		}
 		p.images = append(p.images, image)
 	}
+	p.markBases()
 	return p, nil
 }
 

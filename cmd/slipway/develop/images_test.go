@@ -15,7 +15,8 @@ func TestEachServiceGetsItsOwnFiles(t *testing.T) {
 	dir := t.TempDir()
 	const text = `
 services:
-  web: {build: front}
+  web: {build: {path: front, images: {a: base}}}
+  base: {build: base}
   api: {build: {path: back, manifest: api.Dockerfile}}
   job: {build: jobs, develop: {restart: true}}
   proxy: {image: nginx}
@@ -24,6 +25,7 @@ services:
 		"slipway.yml": text, "front/Dockerfile": "FROM a\nCOPY . /web\n", "front/.dockerignore": "*.md\n",
 		"back/api.Dockerfile": "FROM a AS development\nWORKDIR /api\nCOPY go.mod .\nRUN go mod download\nCOPY . .\nFROM a\nCOPY . /x\n",
 		"jobs/Dockerfile":     "FROM a\nCOPY run /job/run\n",
+		"base/Dockerfile":     "FROM a\nCOPY lib /lib\n",
 	} {
 		name = filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
@@ -57,7 +59,7 @@ services:
 	for name, want := range map[string]string{
 		"front/page.html": "web:/web/page.html", "front/README.md": "", "back/main.go": "api:/api/main.go", "README": "",
 		"front/Dockerfile": "build", "front/.dockerignore": "build", "back/go.mod": "build", "back/api.Dockerfile": "build",
-		"slipway.yml": "build", "jobs/run": "build", "jobs/other": "",
+		"slipway.yml": "build", "jobs/run": "build", "jobs/other": "", "base/lib": "build", "base/other": "",
 	} {
 		changes := []fileChange{{after: tree.Entry{Path: name, Type: tree.File}}}
 		var got []string

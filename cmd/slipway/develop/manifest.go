@@ -19,7 +19,7 @@ const graceSeconds, drainSeconds = "2", "1"
 const memoryLimit = "2048"
 
 // forDeveloper changes a manifest for a developer. It leaves out the services that are not named, with their timers and
-// balancers; without names, all stay.
+// balancers; without names, all stay. Those that the named ones are built from stay without copies.
 func forDeveloper(text string, names []api.ServiceName) (string, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil || len(doc.Content) == 0 {
@@ -31,6 +31,10 @@ func forDeveloper(text string, names []api.ServiceName) (string, error) {
 			return "", api.NotFound("service", string(name), keysOf(services))
 		}
 	}
+	built, err := withBases(services, names)
+	if err != nil {
+		return "", fmt.Errorf("write the manifest for development: %w", err)
+	}
 	wanted := func(name string) bool { return len(names) == 0 || slices.Contains(names, api.ServiceName(name)) }
 	keep(services, func(name string, s *yaml.Node) bool {
 		set(s, "drain", &yaml.Node{Kind: yaml.ScalarNode, Value: drainSeconds})
@@ -38,7 +42,7 @@ func forDeveloper(text string, names []api.ServiceName) (string, error) {
 			{Kind: yaml.ScalarNode, Value: "grace"}, {Kind: yaml.ScalarNode, Value: graceSeconds},
 		}})
 		raiseLimit(s)
-		return wanted(name)
+		return wanted(name) || slices.Contains(built, api.ServiceName(name))
 	})
 	for _, key := range []string{"timers", "balancers"} {
 		keep(valueOf(doc.Content[0], key), func(_ string, v *yaml.Node) bool {
