@@ -139,6 +139,8 @@ type converter struct {
 	dotEnvOf  map[string]string // the included .env that has a variable; "" for that of the project
 	data      []string          // see App.Data
 	copies    []string          // the paths that are files of the release, and mounted for writing
+
+	bases map[*types.BuildConfig]map[string]string // see basesOf
 }
 
 // Read converts the Compose files of a directory. If they have mistakes, or ask for what a rack cannot give, the error
@@ -155,8 +157,8 @@ func Read(ctx context.Context, o Options) (*App, error) {
 		report: &report{}, options: o, root: root, dir: root, vars: newVariables(o), memory: recall(o.Previous),
 		names: map[string]string{}, databases: map[string]*database{}, paths: map[string]*hostPath{},
 		configs: map[string]string{}, secrets: map[string]string{}, dotEnvOf: map[string]string{},
-		rooted: map[string]string{},
-		top:    draft.New("generate", "resources", "volumes", "configs", "services", "balancers"),
+		rooted: map[string]string{}, bases: map[*types.BuildConfig]map[string]string{},
+		top: draft.New("generate", "resources", "volumes", "configs", "services", "balancers"),
 	}
 	model := c.load(ctx)
 	if err := c.failure(); err != nil {
@@ -191,6 +193,7 @@ func (c *converter) convert(model map[string]any) {
 		c.services = append(c.services, c.project.Services[name])
 	}
 	c.noteProfiles()
+	c.findBases()
 	c.nameServices()
 	c.inheritVolumes()
 	c.readEnvFiles()
@@ -205,7 +208,6 @@ func (c *converter) convert(model map[string]any) {
 			c.service(s)
 		}
 	}
-	c.checkBaseImages()
 	c.publish()
 	c.forgetEmpty()
 	c.noteCopies()

@@ -54,7 +54,7 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 		S.pre_stop.command S.privileged S.profiles S.read_only S.restart S.scale S.security_opt S.shm_size S.stdin_open
 		S.stop_grace_period S.stop_signal S.sysctls S.tmpfs S.tty S.ulimits S.user S.volumes.type S.volumes.source
 		S.volumes.target S.volumes.read_only S.volumes.consistency S.volumes.bind S.volumes.volume.subpath
-		S.volumes.tmpfs.size S.volumes_from S.working_dir`)
+		S.volumes.tmpfs.size S.volumes_from S.working_dir S.build.additional_contexts`)
 	add(noEffect, "the rack has its own router, and no other program reads them",
 		`S.labels S.label_file S.annotations S.deploy.labels S.build.labels S.volumes.volume.labels networks.*.labels
 		volumes.*.labels secrets.*.labels configs.*.labels`)
@@ -86,8 +86,7 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 	add(refused, ofTheHost, `S.devices S.device_cgroup_rules S.use_api_socket S.credential_spec S.build.ssh
 		S.build.privileged S.build.entitlements`)
 	add(refused, "a rack has one runtime; for a GPU, write gpus", `S.runtime`)
-	add(refused, "a build has one context and a Dockerfile in the source",
-		`S.build.dockerfile_inline S.build.additional_contexts`)
+	add(refused, "a build has a Dockerfile in the source", `S.build.dockerfile_inline`)
 	add(refused, "a build gets the variables of the app as secrets instead", `S.build.secrets`)
 	add(refused, "a rack has no plugins of Docker", `models S.models S.provider secrets.*.driver secrets.*.driver_opts
 		secrets.*.template_driver configs.*.template_driver`)
@@ -110,7 +109,12 @@ func (c *converter) checkKeys(model map[string]any) {
 	model = maps.Clone(model)
 	services, _ := model["services"].(map[string]any)
 	services = maps.Clone(services)
-	maps.DeleteFunc(services, func(name string, _ any) bool { return !hasKey(c.project.Services, name) })
+	maps.DeleteFunc(services, func(name string, _ any) bool { return !hasKey(c.names, name) })
+	for name := range c.project.DisabledServices {
+		if keys, ok := services[name].(map[string]any); ok { // see addBase
+			services[name] = map[string]any{"build": keys["build"]}
+		}
+	}
 	model["services"] = services
 
 	idle := map[string][][]string{} // the paths without effect, by the reason

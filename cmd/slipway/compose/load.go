@@ -257,6 +257,7 @@ var (
 	unknownKey   = pattern.New(`additional propert\w+ '([^']+)'`)
 	serviceError = pattern.New(`service "?([\w.-]+)"? (depends on|refers to undefined (\w+))?`)
 	circleError  = pattern.New(`dependency cycle detected: ([\w.-]+)`)
+	contextError = pattern.New(`service "([\w.-]+)" declares .* as additional contexts (\S+)`)
 	lastWord     = pattern.New(`[^\s:"']+["']?$`)
 )
 
@@ -282,6 +283,8 @@ func (c *converter) explain(err error) {
 		at.line, _ = strconv.Atoi(m[2]) // 0 if there is none
 	} else if m := circleError.FindStringSubmatch(text); m != nil {
 		at, next = c.in(m[1], "depends_on"), "remove one of them from depends_on or links"
+	} else if m := contextError.FindStringSubmatch(text); m != nil {
+		at, next = c.in(m[1], "build", "additional_contexts", m[2]), "name a service that has build"
 	} else if m := serviceError.FindStringSubmatch(text); len(path) == 0 && m != nil {
 		at = c.in(m[1], m[3]+"s")
 		if m[2] == "depends on" {

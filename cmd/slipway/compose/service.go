@@ -79,6 +79,7 @@ func (c *converter) writeImage(t *draft.Table, s types.ServiceConfig) {
 		t.Text("target", b.Target)
 	}
 	t.Some("args", c.buildArguments(s.Name, b))
+	c.writeBases(t, b)
 }
 
 func (c *converter) buildArguments(service string, b *types.BuildConfig) (args []string) {
