@@ -184,6 +184,14 @@ type BuildSpec struct {
 	Dockerfile string   `json:"dockerfile"` // below Path
 	Args       []string `json:"args,omitempty"`
 	Target     string   `json:"target,omitempty"`
+	// Images are built first.
+	Images []BaseImage `json:"images,omitempty" since:"12"`
+}
+
+// BaseImage is the image of a service, as the build of another one uses it.
+type BaseImage struct {
+	Name    string      `json:"name,omitzero" since:"12"` // in the Dockerfile
+	Service ServiceName `json:"service,omitzero" since:"12"`
 }
 
 // Scheme is the protocol that a port speaks.

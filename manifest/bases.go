@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"slipway/api"
-	"slipway/internal/bases"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -18,7 +17,7 @@ func (l *loader) baseImages(m *Manifest) {
 		}
 		for _, f := range images.Entries() {
 			if base, ok := l.baseImage(m, spec.Name, f); ok {
-				spec.Build.Args = append(spec.Build.Args, base.Arg())
+				spec.Build.Images = append(spec.Build.Images, base)
 				uses[spec.Name] = append(uses[spec.Name], base.Service)
 				at[[2]api.ServiceName{spec.Name, base.Service}] = f.Value
 			}
@@ -31,8 +30,8 @@ func (l *loader) baseImages(m *Manifest) {
 }
 
 // baseImage reads one entry of build.images.
-func (l *loader) baseImage(m *Manifest, of api.ServiceName, f tree.Field) (bases.Base, bool) {
-	base := bases.Base{Name: f.Name, Service: api.ServiceName(f.Value.String(""))}
+func (l *loader) baseImage(m *Manifest, of api.ServiceName, f tree.Field) (api.BaseImage, bool) {
+	base := api.BaseImage{Name: f.Name, Service: api.ServiceName(f.Value.String(""))}
 	_, valid := values.ImageRef(f.Name)
 	switch other := m.service(base.Service); {
 	case !valid || f.Name == "scratch" || f.Name == "context": // the engine has its own meaning for these

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"slipway/api"
 	"slipway/manifest"
 )
 
@@ -15,7 +16,7 @@ func TestBuildsFromOtherServices(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := m.Builds()[0].Build.Args; !slices.Equal(got, []string{"A=1", "image:shop/base:1=b"}) {
+	if got := m.Builds()[0].Build.Images; !slices.Equal(got, []api.BaseImage{{Name: "shop/base:1", Service: "b"}}) {
 		t.Errorf("stored as %q", got)
 	}
 	for rest, want := range map[string]string{

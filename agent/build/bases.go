@@ -7,7 +7,6 @@ import (
 	"github.com/distribution/reference"
 
 	"slipway/api"
-	"slipway/internal/bases"
 )
 
 // contextPrefix begins the frontend attributes that replace an image of a Dockerfile: BuildKit's named contexts.
@@ -16,7 +15,7 @@ const contextPrefix = "context:"
 // basesOf returns the services whose images a build uses, by the names under which the engine looks for them.
 func basesOf(service *api.ServiceSpec) (map[string]api.ServiceName, error) {
 	all := map[string]api.ServiceName{}
-	for _, base := range bases.Of(service.Build) {
+	for _, base := range service.Build.Images {
 		named, err := reference.ParseNormalizedNamed(base.Name)
 		if err != nil {
 			return nil, api.Errorf(api.CodeInvalid, "service %s: build.images: %q: %w", service.Name, base.Name, err)

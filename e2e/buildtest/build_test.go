@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/internal/bases"
 )
 
 func TestBuildPushAndCache(t *testing.T) {
@@ -94,7 +93,7 @@ func TestServicesShareBuildsAndMirror(t *testing.T) {
 	}
 	t.Run("from the image of another service", func(t *testing.T) {
 		from := func(path, name string, service api.ServiceName) *api.BuildSpec {
-			return &api.BuildSpec{Path: path, Args: []string{"BASE=shop-local", bases.Base{Name: name, Service: service}.Arg()}}
+			return &api.BuildSpec{Path: path, Args: []string{"BASE=shop-local"}, Images: []api.BaseImage{{Name: name, Service: service}}}
 		}
 		for i, word := range []string{"old", "newer", "newer"} {
 			j, out := job(source{

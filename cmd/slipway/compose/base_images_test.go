@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/internal/bases"
 	"slipway/manifest"
 )
 
 func (d deployed) bases(t *testing.T, service api.ServiceName) string {
 	t.Helper()
-	return fmt.Sprint(bases.Of(d.service(t, service).Spec.Build))
+	return fmt.Sprint(d.service(t, service).Spec.Build.Images)
 }
 
 func TestABuildFromTheImageOfAnother(t *testing.T) {

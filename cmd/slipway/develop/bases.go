@@ -6,14 +6,17 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"slipway/api"
-	"slipway/internal/bases"
 )
 
 // markBases makes each change of an image start a build, if another image is built from it. Only a build can tell what
 // becomes of the file there.
 func (p *plan) markBases() {
 	for i := range p.manifest.Services {
-		for _, base := range bases.Of(p.manifest.Services[i].Spec.Build) {
+		build := p.manifest.Services[i].Spec.Build
+		if build == nil {
+			continue
+		}
+		for _, base := range build.Images {
 			if image := p.imageOf(base.Service); image != nil {
 				image.restart = true
 			}
