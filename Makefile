@@ -117,20 +117,21 @@ TOGETHER := $(shell expr $$(nproc) + 1)
 
 # What takes longest starts first, so that nothing runs alone at the end. What waits takes turns with what computes.
 FIRST = ./e2e/cluster ./e2e/rack ./e2e/failover ./e2e/databases ./e2e/edge ./e2e/buildtest ./runtime/containerd ./e2e/proposals \
-	./e2e/chaos ./cmd/slipway ./e2e/hosts ./e2e/bubble ./e2e/fleet ./cmd/slipwayd ./cmd/slipwayd/sim ./packaging
+	./server/console ./e2e/chaos ./cmd/slipway ./e2e/hosts ./e2e/bubble ./e2e/fleet ./cmd/slipwayd ./cmd/slipwayd/sim ./packaging
 
 # What runs many goroutines is tested under the race detector only. Packages without goroutines have nothing that could
 # race, and are several times slower there. Here too, what takes longest starts first.
-RACED = ./server/console ./server ./agent/router ./raftstore ./agent/... ./api/client ./api/machine ./e2e/virtual \
+RACED = ./server ./agent/router ./raftstore ./agent/... ./api/client ./api/machine ./e2e/virtual \
 	./raftstore/keyring ./runtime ./runtime/fake ./runtime/logfmt \
-	$$($(GO) list ./server/... | grep -vE '/server/(steps|sizing|troubles|risks|records|kms|bucket|convox/shapes|registry$$|volumes)')
+	$$($(GO) list ./server/... | grep -vE '/server/(console$$|steps|sizing|troubles|risks|records|kms|bucket|convox/shapes|registry$$|volumes)')
 
 # These take minutes under the detector, so they are tested without it. The tests in which most happens at once, whose
 # names begin with a word of CONTENDED, run under it too. `make long` runs all of them there.
-TWICE = ./e2e/bubble ./e2e/chaos ./server/registry ./server/volumes ./raftstore/boltlog
+TWICE = ./server/console ./e2e/bubble ./e2e/chaos ./server/registry ./server/volumes ./raftstore/boltlog
 CONTENDED = AgentRestart ServerRestart PowerFailure NewestPromote RequestsInFlight ConvoxAPI ConvoxClients DroppedExec \
 	ShellOfTheConsole AlertsOutlive AWSGives GitTells APipelinePromotes JobsOfTheManifest ADrainMoves ReplicasUnderFaults \
-	ManyPulls GCBeside ClientsThatLeave SpreadGoesOn AFreeze ReadersSee AHangingDisk
+	ManyPulls GCBeside ClientsThatLeave SpreadGoesOn AFreeze ReadersSee AHangingDisk \
+	AFormThatOvertakes AnOvertakenForm AStreamContinues PagesDoNotWait ShellsEnd SlowBrowsers WhoMayEnter
 
 ## long: what `make test` leaves out or repeats less often, if it has no other target
 .PHONY: long

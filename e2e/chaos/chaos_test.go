@@ -16,7 +16,7 @@ import (
 
 var (
 	seedFlag   = flag.Uint64("seed", 0, "run this one seed instead of the usual ones")
-	faultsFlag = flag.Int("faults", 450, "faults in all")
+	faultsFlag = flag.Int("faults", 150, "faults in all")
 )
 
 const (

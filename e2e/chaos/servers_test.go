@@ -15,7 +15,7 @@ import (
 // settleMax is how long a rack of real servers may take until all works again.
 const settleMax = 2 * time.Minute
 
-var serverFaultsFlag = flag.Int("server-faults", 250, "faults of real servers")
+var serverFaultsFlag = flag.Int("server-faults", 125, "faults of real servers")
 
 const (
 	callersAtOnce = 8

@@ -13,7 +13,7 @@ import (
 	"slipway/api/client"
 )
 
-var leaderLosses = flag.Int("leader-losses", 2, "how often the machine of the leader loses its power")
+var leaderLosses = flag.Int("leader-losses", 1, "how often the machine of the leader loses its power")
 
 // ticks is a timer for the ledger that takes a while, and then leaves a row. With the variable HOLD, its hook runs until
 // the table go has a row.

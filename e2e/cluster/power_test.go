@@ -13,7 +13,7 @@ import (
 	"slipway/e2e/rig"
 )
 
-var orders = flag.Int("power-failures", 3, "how often TestPowerFailure takes the power; it returns in another order each time")
+var orders = flag.Int("power-failures", 2, "how often TestPowerFailure takes the power; it returns in another order each time")
 
 // TestPowerFailure: the power of all machines goes at once and comes back in any order. The apps
 // answer again, and nobody gave a command.

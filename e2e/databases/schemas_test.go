@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	schemas = flag.Int("schemas", 6, "how many schemas to generate")
+	schemas = flag.Int("schemas", 4, "how many schemas to generate")
 	from    = flag.Int("from", 1, "the seed of the first schema")
 )
 

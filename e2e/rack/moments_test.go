@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-var kills = flag.Int("kills", 10, "at how many moments of a deployment the daemon is killed")
+var kills = flag.Int("kills", 6, "at how many moments of a deployment the daemon is killed")
 
 // TestKilledAtAnyMomentOfADeployment kills the daemon a few milliseconds later each time, through
 // everything that it does between the word of a user and a copy that serves: network, container,

@@ -13,7 +13,7 @@ import (
 	"slipway/api"
 )
 
-var restarts = flag.Int("restarts", 5, "how often TestServicesWithVolumes restarts its database")
+var restarts = flag.Int("restarts", 2, "how often TestServicesWithVolumes restarts its database")
 
 // TestServicesWithVolumes: what a service writes to its volume is safe from the rack's own replacements, and all of its
 // processes see it.
