@@ -250,6 +250,7 @@ func (c *converter) writeOrder(t *draft.Table, s types.ServiceConfig) {
 			t.Table("dependsOn").Text(c.names[name], condition)
 		}
 	}
+	c.noteOldAddresses(s)
 	switch once := c.runsOnce(s); {
 	case once && c.awaited(s, types.ServiceConditionCompletedSuccessfully):
 		t.Flag("once", true)
@@ -260,6 +261,27 @@ func (c *converter) writeOrder(t *draft.Table, s types.ServiceConfig) {
 	case restartOf(s) == types.RestartPolicyNo:
 		c.note(c.in(s.Name, "restart"), "service %s is started again if it ends; if it should run once, give it %s: {once: true}",
 			s.Name, extension)
+	}
+}
+
+// resolvesOnce matches the images of proxies that look a name up only when they start, unless they are told otherwise.
+var resolvesOnce = pattern.New(`(^|/)(nginx(-unprivileged)?|openresty|haproxy)([:@]|$)`)
+
+// noteOldAddresses names a service that may keep the address of a process after its end.
+func (c *converter) noteOldAddresses(s types.ServiceConfig) {
+	proxy := resolvesOnce.MatchString(c.vars.value(s.Image))
+	var others []string
+	for _, name := range sortedKeys(s.DependsOn) {
+		linked := slices.ContainsFunc(s.Links, func(link string) bool { return strings.HasPrefix(link+":", name+":") })
+		asked := s.DependsOn[name].Restart && !linked // the loader sets it for each link
+		if other, runs := c.project.Services[name]; runs && (asked || proxy && !c.runsOnce(other)) {
+			others = append(others, name)
+		}
+	}
+	if len(others) > 0 && !c.runsOnce(s) {
+		c.note(c.in(s.Name, "depends_on"), "service %s is not restarted with %s, whose new processes have new addresses; "+
+			"if it looks names up only when it starts, run this after each replacement: slipway restart %s",
+			s.Name, strings.Join(others, " or "), c.names[s.Name])
 	}
 }
 
