@@ -104,13 +104,20 @@ test: install lint race
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	$(GO) list -export -deps -test $(UNRACED) >/dev/null
 	$(GO) test -vet=off -count=1 -timeout 30m ./e2e/programs
-	$(GO) test -vet=off -count=1 -p $$(($(TOGETHER) + 1)) -timeout 40m -artifacts -outputdir bin/artifacts $(FIRST) $(UNRACED)
+	$(GO) test -vet=off -count=1 -p $$(($(TOGETHER) + 1)) -timeout 40m -artifacts -outputdir bin/artifacts \
+		-skip '$(call beginning,$(LONG))' $(FIRST) $(UNRACED)
+
+# The pattern for the tests whose names begin with one of some words.
+beginning = ^Test($(shell echo $(1) | tr ' ' '|'))
+
+# These are left to `make long`. What they use has shorter tests from end to end.
+LONG = Tutorial AWeekInTheConsole MySQLAndRedisAreCopied AppsKeepDataAtAWS APoolGrows
 
 # These are compiled, and the programs of all versions are built, before the first rack starts. Each daemon of a rack has
 # a session of its own, so the kernel gives it as much processor time as all compilers together.
-UNRACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy ./e2e/programs $(RACED))")
+UNRACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy ./e2e/programs $(RACED))") $(COMPUTES)
 
-# Many tests wait most of the time: one package more than processors runs at once, and two more beside real racks.
+# Many tests wait most of the time: one or two packages more than processors run at once.
 # There is more memory than processor time, so compilers and tests collect garbage less often (GOGC).
 # Pictures of the console are in bin/artifacts afterwards.
 TOGETHER := $(shell expr $$(nproc) + 1)
@@ -121,7 +128,7 @@ FIRST = ./e2e/cluster ./e2e/rack ./e2e/failover ./e2e/databases ./e2e/edge ./e2e
 
 # What runs many goroutines is tested under the race detector only. Packages without goroutines have nothing that could
 # race, and are several times slower there. Here too, what takes longest starts first.
-RACED = ./server ./agent/router ./raftstore ./agent/... ./api/client ./api/machine ./e2e/virtual \
+RACED = ./server ./agent/network ./agent/router ./raftstore ./agent/... ./api/client ./api/machine ./e2e/virtual \
 	./raftstore/keyring ./runtime ./runtime/fake ./runtime/logfmt \
 	$$($(GO) list ./server/... | grep -vE '/server/(console$$|steps|sizing|troubles|risks|records|kms|bucket|convox/shapes|registry$$|volumes)')
 
@@ -133,13 +140,18 @@ CONTENDED = AgentRestart ServerRestart PowerFailure NewestPromote RequestsInFlig
 	ManyPulls GCBeside ClientsThatLeave SpreadGoesOn AFreeze ReadersSee AHangingDisk \
 	AFormThatOvertakes AnOvertakenForm AStreamContinues PagesDoNotWait ShellsEnd SlowBrowsers WhoMayEnter
 
+# These packages run both ways too. The detector leaves out only the tests that compute for minutes there.
+COMPUTES = ./agent/build ./server/aws
+COMPUTING = UnpackBounds UnpackRefusesBombs GroupNeverHasTwo NeverTwoAndNoneForgotten
+
 ## long: what `make test` leaves out or repeats less often, if it has no other target
 .PHONY: long
 long: install bin/tools/mcp-sdk
 	@scripts/install.sh gcc
-	$(RACE) -timeout 40m $(TWICE)
-	$(GO) test -count=1 -timeout 30m -run 'TestAppsOfOthers|TestKilledAtAnyMoment|TestAWeek' ./e2e/rack -args -foreign -kills 30 -week
-	$(GO) test -count=1 -timeout 30m -run TestPowerFailure ./e2e/cluster -args -power-failures 6
+	$(RACE) -timeout 40m $(TWICE) $(COMPUTES)
+	$(GO) test -count=1 -timeout 40m -run '$(call beginning,$(LONG) AppsOfOthers KilledAtAnyMoment)' ./e2e/rack \
+		-args -foreign -kills 30 -week
+	$(GO) test -count=1 -timeout 30m -run '$(call beginning,$(LONG) PowerFailure)' ./e2e/cluster -args -power-failures 6
 	$(GO) test -count=1 -timeout 30m -run TestOverload ./e2e/fleet -args -overload
 	$(GO) test -count=1 -run TestTheTypeScriptClient ./cmd/slipway -args -mcp-sdk '$(CURDIR)/bin/tools/mcp-sdk'
 	scripts/unpack.sh bin/tools/nginx nginx
@@ -165,8 +177,8 @@ race: export GORACE = atexit_sleep_ms=0# instead of a second at the end of each 
 race:
 	@scripts/install.sh gcc haproxy aiosmtpd
 	@scripts/postgres.sh
-	$(RACE) -p $(TOGETHER) -timeout 20m $(RACED)
-	$(RACE) -p $(TOGETHER) -short -timeout 10m -run "^Test($$(echo $(CONTENDED) | tr ' ' '|'))" $(TWICE)
+	$(RACE) -p $$(($(TOGETHER) + 1)) -timeout 20m -skip '$(call beginning,$(COMPUTING))' $(RACED)
+	$(RACE) -p $(TOGETHER) -short -timeout 10m -run '$(call beginning,$(CONTENDED))' $(TWICE)
 
 ## lint: formatting, vet, staticcheck, the rules of the house in e2e/tidy, and that the CLI builds for every system and processor
 lint:
