@@ -95,10 +95,31 @@ func (e *Engine) attachable(s *runtime.Spec) cio.Creator {
 // pipes returns the directory for the pipes of attachable containers and execs.
 func (e *Engine) pipes() string { return filepath.Join(e.cfg.Dir, "pipes") }
 
-// reopen opens the engine's ends of existing pipes.
+// reopen opens the engine's ends of existing pipes. Package cio does that in the background, and waits forever for a
+// pipe that the shim has closed by then. So each pipe of the output has one more writer until it is open.
 func reopen(c cio.Config) (*cio.DirectIO, error) {
-	return cio.NewDirectIO(context.Background(),
+	paths := []string{c.Stdout}
+	if !c.Terminal {
+		paths = append(paths, c.Stderr)
+	}
+	for _, path := range paths {
+		writer, err := os.OpenFile(path, os.O_RDWR, 0)
+		if err != nil {
+			return nil, err
+		}
+		defer writer.Close()
+	}
+	near, err := cio.NewDirectIO(context.Background(),
 		cio.NewFIFOSet(c, func() error { return os.RemoveAll(filepath.Dir(c.Stdout)) }))
+	if err != nil {
+		return nil, err
+	}
+	for _, end := range []io.Reader{near.Stdout, near.Stderr} {
+		if end != nil {
+			_, _ = end.Read(nil) // waits until it is open; the next Read has the same error
+		}
+	}
+	return near, nil
 }
 
 // drainTime limits how long drain reads the remaining output of a process that has ended.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -80,5 +81,27 @@ func TestLastWordsReachTheLog(t *testing.T) {
 				t.Errorf("the log has %d of 2 lines: %q", n, kept.String())
 			}
 		})
+	}
+}
+
+// TestPipesThatTheShimHasClosed: a client whose process ends while it attaches again does not wait forever.
+func TestPipesThatTheShimHasClosed(t *testing.T) {
+	dir := t.TempDir()
+	c := cio.Config{Stdout: dir + "/stdout", Stderr: dir + "/stderr"}
+	for _, path := range []string{c.Stdout, c.Stderr} {
+		if err := syscall.Mkfifo(path, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	near, err := reopen(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := newAttachment(near)
+	defer a.close()
+	giveUp := time.AfterFunc(30*time.Second, a.close)
+	a.copyAll(runtime.Streams{})
+	if !giveUp.Stop() {
+		t.Error("the output has no end")
 	}
 }
