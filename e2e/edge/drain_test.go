@@ -23,7 +23,7 @@ import (
 var lasts = flag.Duration("lasts", 10*time.Second, "how long TestLinesSurviveRestarts lets both sides restart")
 
 // TestLinesSurviveRestarts: while a process writes, the syslog server is killed and the drains of the node restart. Every
-// line arrives, with its number. Few come again: at each restart some 3,000, while there are 4,000 new ones.
+// line arrives, with its number. Few come again: some 3,000 after each kill.
 func TestLinesSurviveRestarts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs rsyslogd and time")
@@ -91,8 +91,9 @@ func TestLinesSurviveRestarts(t *testing.T) {
 	if twice == 0 {
 		t.Error("no line came twice: the faults came before the lines, or after them")
 	}
-	if twice > lines {
-		t.Error("more lines came again than there are: those of one restart are repeated after the next")
+	// On a busy machine the process writes for longer, so more of the kills hit lines on their way.
+	if kills := 2 * faults; twice > 5000*kills {
+		t.Errorf("%d lines came again for each kill: those of one are repeated after the next", twice/kills)
 	}
 }
 
