@@ -104,7 +104,7 @@ test: install lint race
 	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	$(GO) list -export -deps -test $(UNRACED) >/dev/null
 	$(GO) test -vet=off -count=1 -timeout 30m ./e2e/programs
-	$(GO) test -vet=off -count=1 -p $$(($(TOGETHER) + 1)) -timeout 40m -artifacts -outputdir bin/artifacts \
+	$(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -artifacts -outputdir bin/artifacts \
 		-skip '$(call beginning,$(LONG))' $(FIRST) $(UNRACED)
 
 # The pattern for the tests whose names begin with one of some words.
@@ -149,8 +149,9 @@ COMPUTING = UnpackBounds UnpackRefusesBombs GroupNeverHasTwo NeverTwoAndNoneForg
 long: install bin/tools/mcp-sdk
 	@scripts/install.sh gcc
 	$(RACE) -timeout 40m $(TWICE) $(COMPUTES)
-	$(GO) test -count=1 -timeout 40m -run '$(call beginning,$(LONG) AppsOfOthers KilledAtAnyMoment)' ./e2e/rack \
-		-args -foreign -kills 30 -week
+	$(GO) test -count=1 -timeout 40m -run '$(call beginning,$(LONG) AppsOfOthers KilledAtAnyMoment DataOutlives)' ./e2e/rack \
+		-args -foreign -kills 30 -week -deployments 50
+	$(GO) test -count=1 -run 'TestPages$$' ./server/console -args -widths 390,1024,1440
 	$(GO) test -count=1 -timeout 30m -run '$(call beginning,$(LONG) PowerFailure)' ./e2e/cluster -args -power-failures 6
 	$(GO) test -count=1 -timeout 30m -run TestOverload ./e2e/fleet -args -overload
 	$(GO) test -count=1 -run TestTheTypeScriptClient ./cmd/slipway -args -mcp-sdk '$(CURDIR)/bin/tools/mcp-sdk'

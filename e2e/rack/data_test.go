@@ -1,6 +1,7 @@
 package rack
 
 import (
+	"flag"
 	"fmt"
 	"net/http/httptest"
 	"os"
@@ -42,6 +43,8 @@ type data struct {
 	rows int
 }
 
+var deployments = flag.Int("deployments", 10, "how often TestDataOutlivesEverything deploys beside its databases")
+
 // TestDataOutlivesEverything: what a database has confirmed is there after whatever ends, is deployed or is changed.
 func TestDataOutlivesEverything(t *testing.T) {
 	t.Parallel()
@@ -68,13 +71,13 @@ func TestDataOutlivesEverything(t *testing.T) {
 		return string(pid), err == nil && string(pid) != old
 	})
 	d.kept(before, "containerd was killed")
-	for i := range 50 {
+	for i := range *deployments {
 		d.Must("env", "set", "TURN="+strconv.Itoa(i+1), "--promote", "-a", d.app)
 		if i%10 == 0 {
 			d.write(1)
 		}
 	}
-	d.kept(before, "50 deployments")
+	d.kept(before, fmt.Sprint(*deployments, " deployments"))
 	d.backsUpElsewhere()
 	d.hasTests(src)
 

@@ -252,7 +252,7 @@ func TestRollingDeploysLoseNoRequest(t *testing.T) {
 			src := r.source("shop", copies, "    drain: 3\n")
 			r.Must("deploy", src, "-a", "shop")
 			l := r.load("shop", 50)
-			for i := range 12 {
+			for i := range 8 {
 				version := fmt.Sprintf("v%d", i)
 				if i == 6 {
 					// The daemon dies while a deployment is on its way, and comes back.

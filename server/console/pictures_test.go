@@ -22,7 +22,7 @@ import (
 var (
 	pictures = flag.String("pictures", "", "write pictures of all pages to this directory")
 	only     = flag.String("only", "", "look only at pages whose names match")
-	widths   = flag.String("widths", "390,1024,1440", "look at the pages in windows of these widths")
+	widths   = flag.String("widths", "390", "look at the pages in windows of these widths, such as 390,1024,1440")
 	sound    = flag.Bool("sound", false, "look at a rack without troubles")
 	audit    = flag.Bool("audit", true, "let axe check the pages")
 )
@@ -75,7 +75,7 @@ func picture(b *browser.Browser, name string) {
 	}
 }
 
-// TestPages looks at every page and form. The window in the middle is dark. Forms are all alike, so they get one window.
+// TestPages looks at every page and form. The second window is dark. Forms are all alike, so they get one window.
 func TestPages(t *testing.T) {
 	b, console := look(t, &fakeRack{sound: *sound})
 	all := addresses()
