@@ -101,11 +101,9 @@ test: export RAPID_SEED = 1# the same cases in each run; `make properties` looks
 test: export GOGC = 200
 test: install lint race
 	@scripts/install.sh git rsyslogd mkfs.ext4 systemd-analyze lexgrog dh_bash-completion zsh fish
-	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	$(GO) list -export -deps -test $(UNRACED) >/dev/null
 	$(GO) test -vet=off -count=1 -timeout 30m ./e2e/programs
-	$(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -artifacts -outputdir bin/artifacts \
-		-skip '$(call beginning,$(LONG))' $(FIRST) $(UNRACED)
+	$(GO) test -vet=off -count=1 -p $(TOGETHER) -timeout 40m -skip '$(call beginning,$(LONG))' $(FIRST) $(UNRACED)
 
 # The pattern for the tests whose names begin with one of some words.
 beginning = ^Test($(shell echo $(1) | tr ' ' '|'))
@@ -119,7 +117,6 @@ UNRACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list ./e2e/tidy ./e2e/progra
 
 # Many tests wait most of the time: one or two packages more than processors run at once.
 # There is more memory than processor time, so compilers and tests collect garbage less often (GOGC).
-# Pictures of the console are in bin/artifacts afterwards.
 TOGETHER := $(shell expr $$(nproc) + 1)
 
 # What takes longest starts first, so that nothing runs alone at the end. What waits takes turns with what computes.
@@ -144,13 +141,15 @@ CONTENDED = AgentRestart ServerRestart PowerFailure NewestPromote RequestsInFlig
 COMPUTES = ./agent/build ./server/aws
 COMPUTING = UnpackBounds UnpackRefusesBombs GroupNeverHasTwo NeverTwoAndNoneForgotten
 
-## long: what `make test` leaves out or repeats less often, if it has no other target
+## long: what `make test` leaves out or repeats less often, if it has no other target; pictures of the console
+##     are in bin/artifacts afterwards
 .PHONY: long
 long: install bin/tools/mcp-sdk
 	@scripts/install.sh gcc
 	$(RACE) -timeout 40m $(TWICE) $(COMPUTES)
+	rm -rf bin/artifacts && mkdir -p bin/artifacts
 	$(GO) test -count=1 -timeout 40m -run '$(call beginning,$(LONG) AppsOfOthers KilledAtAnyMoment DataOutlives)' ./e2e/rack \
-		-args -foreign -kills 30 -week -deployments 50
+		-artifacts -outputdir bin/artifacts -args -foreign -kills 30 -week -deployments 50
 	$(GO) test -count=1 -run 'TestPages$$' ./server/console -args -widths 390,1024,1440
 	$(GO) test -count=1 -timeout 30m -run '$(call beginning,$(LONG) PowerFailure)' ./e2e/cluster -args -power-failures 6
 	$(GO) test -count=1 -timeout 30m -run TestOverload ./e2e/fleet -args -overload
