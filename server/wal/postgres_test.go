@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,23 +59,31 @@ func TestRestoreToATime(t *testing.T) {
 
 func TestDamageIsNeverAShorterRestore(t *testing.T) {
 	a, db, f := begun(t)
-	var times []time.Time
+	var marks []horizon
 	for n := 2; n <= 4; n++ {
 		db.sql(insert(n))
-		times = append(times, moment())
-		a.check(f.catchUp(t.Context()))
+		moment()
+		// Unlike catchUp, this writes WAL. So a piece with WAL has this time, even if the row was stored before.
+		h, err := f.mark(t.Context(), strconv.Itoa(n))
+		a.check(err)
+		marks = append(marks, h)
+		moment()
 	}
 	a.fails(f.cut(), "connection")
 	c := a.catalog()
 	parts := c.reaches()[0].run.parts
-	third := parts[slices.IndexFunc(parts, func(p part) bool { return p.through.After(times[1]) })]
+	third := parts[slices.IndexFunc(parts, func(p part) bool { return p.from >= marks[0].at })]
+	found := a.at(marks[2].through)
 
 	a.faults.damaged[third.Name] = true
-	a.fails(a.load(t.Context(), a.latest(), target{database: newServer(t)}), third.Name, "the last time before it")
-	a.fails(a.load(t.Context(), a.at(times[2]), target{database: newServer(t)}), third.Name)
-	a.has(a.at(times[0]), "1 2")
+	a.fails(a.load(t.Context(), found, target{database: newServer(t)}), third.Name)
+	err := a.load(t.Context(), a.latest(), target{database: newServer(t)})
+	a.fails(err, third.Name)
+	_, advice, _ := strings.Cut(fmt.Sprint(err), "the last time before it that can be restored is ")
+	advised, err := time.Parse("2006-01-02 15:04:05.999 MST", advice)
+	a.check(err)
+	a.has(a.at(advised), "1 2")
 
-	found := a.at(times[2])
 	a.check(a.vault.Remove(t.Context(), third.Name))
 	a.fails(a.load(t.Context(), found, target{database: newServer(t)}), "has gone from the vault")
 	if p := a.latest(); !strings.Contains(p.Short, "is missing") {
