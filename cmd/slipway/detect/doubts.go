@@ -33,6 +33,7 @@ func (l *detector) checkSource() {
 	l.checkSessions()
 	l.checkSecrets()
 	l.checkOrigins()
+	l.checkCookieDomain()
 	if name := l.inSource(`AddRedirectToWww|(?m)^PREPEND_WWW = True`); name != "" {
 		l.doubt("%s can send visitors to www. before the host: turn that off, or give the app such a domain", name)
 	}
@@ -156,6 +157,23 @@ func (l *detector) checkOrigins() {
 			l.doubt("%s allows only localhost for CORS: if pages at another address call the app, add that address", name)
 			return
 		}
+	}
+}
+
+// checkCookieDomain names a source that gives its cookies to localhost. Browsers refuse them from any other host.
+func (l *detector) checkCookieDomain() {
+	const domain = `(?m)(?i:(?:\b|cookie_?)domain)["'\]]* *(?:=>|[:=(]) *["']\.?(?:` + local + `)["'] *(?:[,;)}#/]|$)|` +
+		`\.SetCookie\(.*, "(?:` + local + `)", \w+, \w+\)`
+	var found []string
+	for name, text := range l.sources(programEndings...) {
+		if inProduction(name) && matches(domain, text) && hasWord(text, "cookie", "session") &&
+			matches(domain, withoutDevelopment(text)) {
+			found = append(found, name)
+		}
+	}
+	if len(found) > 0 {
+		l.doubt("cookies have the domain localhost (%s), so browsers refuse them and nobody stays logged in: remove "+
+			"that domain", some(found))
 	}
 }
 

@@ -17,6 +17,11 @@ func (r *ruby) rails() {
 	if matches(`config\.hosts\s*(?:=|<<)\s*\[?\s*["']`, production) {
 		r.check("config.hosts in config/environments/production.rb must have the domain of the app")
 	}
+	const fixed = `(?:(?:action_controller|routes)\.default_url_options(?:\[:host\] *=|[^}]*?\bhost(?::| =>))|` +
+		`config\.(?:action_controller\.)?asset_host *=) *["']([\w.:/-]+)["']`
+	if host := find(fixed, production); host != "" {
+		r.doubt("links or redirects lead to %s: put the domain of the app into config/environments/production.rb", host)
+	}
 	if r.resource("redis") == nil { // each new app has it in config/cable.yml, and cannot use it without the gem
 		delete(r.detector.uses, "REDIS_URL")
 	}

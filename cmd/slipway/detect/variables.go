@@ -70,7 +70,9 @@ const (
 		`CONN(?:ECTION)?_?STRING|CONNECTION_UR[LI]|PRIVATE_URL|PRISMA_URL|URL_NON_POOLING|URL_UNPOOLED|SSL_?MODE)$`
 	// redisPart is for apps that have an address of Redis for each purpose.
 	redisPart = `^REDIS_\w+_(HOST|PORT|PASS|PASSWORD)$`
-	local     = `localhost|127\.0\.0\.1`
+	// siteAddress tells a generator where its pages will be, which the rack knows only after the build.
+	siteAddress = `^(?:(?:SITE|BASE|ROOT|SITE_BASE)_)?URL$`
+	local       = `localhost|127\.0\.0\.1`
 )
 
 // platformAddresses are the variables in which other platforms tell an app its own address.
@@ -98,6 +100,12 @@ func (l *detector) fillVariables() {
 		insists := u.strict && matches(`^(?:FLY|HEROKU|RENDER|RAILWAY)_|^PRIMARY_REGION$`, name) // on another platform
 		if _, known := l.env[name]; known || matches(ambient, name) && !insists && !matches(ownSecret, name) ||
 			name == "HTTP_HOST" && l.has("composer.json") {
+			continue
+		}
+		if l.pages && l.own == nil && u.nearby && matches(siteAddress, name) && (!u.kept || matches(local, u.example)) {
+			u.baked = true
+			l.check("%s takes localhost for the address of the site, so feeds and whole links lead there: run slipway env "+
+				"set %s=https://... and deploy again", u.reader, name)
 			continue
 		}
 		if l.pages && !l.isPublic(name) && !u.baked { // only the build can need it
