@@ -28,6 +28,7 @@ func (r *ruby) rails() {
 	r.railsSecrets(production)
 	r.railsMail(production)
 	r.railsDatabase()
+	r.checkSeeds()
 	r.railsStorage(production)
 	r.railsWorker(production)
 }
@@ -82,7 +83,7 @@ func (r *ruby) railsDatabase() {
 	// db:prepare would fail on seeds that need gems for developers, or that refuse production.
 	samples := matches(`Faker|FactoryBot|(?:raise|abort) .*Rails\.env|Rails\.env.*\n(?:.*\n)?\s*(?:raise|abort)\b`,
 		r.code("db/seeds.rb"))
-	if samples && !r.uses("solid_queue") || older(r.locked("railties"), "6") {
+	if (samples || r.seedsAccounts()) && !r.uses("solid_queue") || older(r.locked("railties"), "6") {
 		prepare = r.task("db:migrate")
 	}
 	if r.database() == nil {
@@ -109,6 +110,30 @@ func (r *ruby) railsDatabase() {
 		}
 	}
 	r.migrate(prepare, "config/database.yml")
+}
+
+// seedsAccounts reports whether the seeds give accounts a fixed password, wherever they run.
+func (r *ruby) seedsAccounts() bool {
+	seeds := r.code(r.glob("db/seeds.rb", "db/seeds/*.rb")...)
+	return matches(`(?i)password["']?(?::| =>?) *["'][^"'#]`, seeds) && !strings.Contains(seeds, "Rails.env")
+}
+
+// checkSeeds says what becomes of those accounts. db:prepare gives the seeds to a new database.
+func (r *ruby) checkSeeds() {
+	if !r.seedsAccounts() {
+		return
+	}
+	commands := r.web.Release + r.ownStart()
+	for _, e := range r.platforms {
+		commands += e.release + e.command("web")
+	}
+	if matches(`db:(?:prepare|seed|setup)`, commands) {
+		r.doubt("db/seeds.rb gives a new database accounts whose password is in the source, so its readers can log " +
+			"in: change that before you deploy")
+	} else {
+		r.check("db/seeds.rb has accounts whose password is in the source, and is not run; if the app needs its rows, "+
+			"change that and run once: slipway run web %s", r.task("db:seed"))
+	}
 }
 
 // railsStorage keeps the data of SQLite and uploads.
