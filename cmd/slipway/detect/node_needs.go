@@ -56,6 +56,7 @@ func (n *node) needs() {
 		n.patch += n.openUp() + n.trustRouters()
 	} else {
 		n.web.Listens = !n.framework.hasStart(n)
+		n.checkLateFiles()
 	}
 }
 
@@ -112,5 +113,19 @@ func (n *node) volumes() {
 	if n.app.uses("@strapi/strapi", "payload") && n.own != nil && len(n.web.Volumes)+len(n.own.volumes) == 0 {
 		n.lacks = "a volume for uploads"
 		n.check("uploads end with the process: add their directory under volumes in slipway.yml")
+	}
+}
+
+// checkLateFiles names a source that saves files among those of the site. Only the server for developers finds them
+// there: the one for production knows the files that its build or its start has seen.
+func (n *node) checkLateFiles() {
+	dir := map[string]string{"@sveltejs/kit": "static", "next": "public", "nuxt": "public", "astro": "public"}[n.framework.name]
+	for name, text := range n.sources(scriptEndings...) {
+		if dir != "" && inProduction(name) && matches(`\b(?:writeFile(?:Sync)?|createWriteStream)\(`, text) &&
+			matches(`(?i)formData|multipart|upload`, text) && matches("[\"'`}](?:\\.?/)?"+dir+"[/\"'`]", text) {
+			n.doubt("%s saves uploads in %s, and %s does not serve new files from there in production: add a route that "+
+				"reads them", name, dir, n.framework.name)
+			return
+		}
 	}
 }

@@ -131,6 +131,7 @@ type detector struct {
 	// wired says that the app finds its database, and sqlite that it keeps its data in a file.
 	wired, sqlite bool
 	sqliteKept    bool // that file is in a volume
+	uploadsKept   bool // the source has shown where uploads are, and they are in one
 	// stores are other files of data beside the source, each with the source that writes it.
 	stores [][2]string
 	// outside says that its database for SQL is not in the rack.

@@ -34,6 +34,7 @@ func (l *detector) dataMount() string {
 func (l *detector) keep(name, dir, purpose, from string) {
 	if !l.keeps(dir) {
 		l.web.Volumes = append(l.web.Volumes, name+":"+dir)
+		l.uploadsKept = l.uploadsKept || strings.HasSuffix(purpose, "uploads")
 		l.decide("volume "+name+", for "+purpose, from)
 	}
 }
@@ -189,9 +190,9 @@ func giveTo(user string, dirs []string) string {
 	return when(all != "", "RUN mkdir -p "+all+" && chown -R "+user+" "+all+"\n")
 }
 
-// shareVolumes gives the workers of a framework the volumes of web, which have its database or its uploads.
+// shareVolumes gives workers the volumes of web, which have its database or its uploads.
 func (l *detector) shareVolumes() {
-	if len(l.workers) == 0 && !l.sqlite || len(l.Services) == 1 {
+	if len(l.workers) == 0 && !l.sqlite && !l.uploadsKept || len(l.Services) == 1 {
 		return
 	}
 	for _, v := range l.Services[0].Volumes {
