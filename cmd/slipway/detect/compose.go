@@ -53,16 +53,23 @@ func ComposeIsForDevelopment(files fs.FS) bool {
 	builds, develops, tools := false, matches(`^[\w-]*app[\w-]*(?::latest)?$`, publishedApp(doc).peek("image")), doc != nil
 	for _, s := range doc.all("services") {
 		builds = builds || s.at("build") != nil
-		develops = develops || l.mountsSource(s) || s.at("build") != nil && (matches(forDevelopment, s.command("command")) ||
-			matches(`(?i)\b(?:dev|development|local)\b`, s.peek("build", "dockerfile")+" "+s.peek("build", "target")))
+		develops = develops || l.develops(s)
 		tools = tools && isTool(s)
 	}
+	override := l.loosely(l.which("compose.override.y*ml", "docker-compose.override.y*ml")) // Compose adds it unasked
+	develops = develops || doc != nil && slices.ContainsFunc(override.all("services"), l.develops)
 	if app := composeApp(doc); app != nil && matches(`^(?:\./)?(?:Dockerfile)?$`, app.peek("build", "dockerfile")) &&
 		app.at("command") == nil && app.at("build", "target") == nil {
 		l.findDockerfile()
 		develops = develops || l.Build.Dockerfile == Beside || l.composeLacks(doc, app)
 	}
 	return (develops || tools && !builds) && Knows(files)
+}
+
+// develops reports whether a service runs the source as developers do.
+func (l *detector) develops(s *setting) bool {
+	return l.mountsSource(s) || s.at("build") != nil && (matches(forDevelopment, s.command("command")) ||
+		matches(`(?i)(?:\b|_)(?:dev|development|local)\b`, s.peek("build", "dockerfile")+" "+s.peek("build", "target")))
 }
 
 // composeLacks reports whether a file with only the app and its tools would lose the data of the app, or leave it

@@ -30,7 +30,7 @@ func aptFails(dockerfile string) string {
 func (l *detector) fitDebian() {
 	if l.own != nil {
 		if base := aptFails(l.code(l.own.file)); base != "" {
-			l.check("%s installs packages on %s, whose Debian has ended, so the build may fail: take a newer image",
+			l.doubt("%s installs packages on %s, whose Debian has ended, so the build may fail: take a newer image",
 				l.own.file, base)
 		}
 	} else if base := aptFails(l.Dockerfile); base != "" {

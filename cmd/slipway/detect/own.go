@@ -190,6 +190,10 @@ func (l *detector) ownPort(s stack) {
 		}
 	}
 	switch port := commandPort(command); {
+	case port == 0 && strings.Contains(d.base, "frankenphp") && !matches(`octane|php-server|SERVER_NAME=`, d.start) &&
+		d.env["SERVER_NAME"] == "" && len(d.ports) == 0:
+		l.env["SERVER_NAME"] = variable{value: ":80"}
+		l.listen(80, "FrankenPHP, which answers only for localhost without SERVER_NAME")
 	case port != 0:
 		l.listen(port, "the command in "+d.file)
 	case len(d.ports) > 0:
@@ -330,6 +334,10 @@ func (l *detector) keepDeclared() {
 		}
 		if dir = path.Clean(dir); dir == "/tmp" || dir == l.own.workdir && len(l.own.copies) > 0 {
 			continue // the volume would keep the files of the first release
+		}
+		if l.has("symfony.lock") && dir == path.Join(l.own.workdir, "var") {
+			l.check("%s has VOLUME %s, so later releases get the compiled cache of the first: remove that line and the "+
+				"volume in slipway.yml, or keep only the directories with data", l.own.file, dir)
 		}
 		name, kept := Name(path.Base(dir)), false
 		for _, v := range web.Volumes {

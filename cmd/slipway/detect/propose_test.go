@@ -269,6 +269,20 @@ func TestComposeIsForDevelopment(t *testing.T) {
 	}
 }
 
+func TestOverrideForDevelopment(t *testing.T) {
+	const source = `
+		package.json {"scripts": {"start": "node a.js"}}
+		compose.yaml services: {web: {image: shop}}
+		compose.override.yaml services: `
+	for text, want := range map[string]bool{
+		`{web: {volumes: [".:/app"]}}`: true, `{web: {build: {target: shop_dev}}}`: true, `{web: {ports: ["80:80"]}}`: false,
+	} {
+		if got := ComposeIsForDevelopment(files(source + text)); got != want {
+			t.Errorf("%s: %v", text, got)
+		}
+	}
+}
+
 // TestComposeThatWouldLoseData: the source decides if the file has no volume for the database of the app.
 func TestComposeThatWouldLoseData(t *testing.T) {
 	const source = `
@@ -343,5 +357,13 @@ a.js link(process.env.SITE_DOMAIN || "localhost:3000")\napp.listen(80)`)
 		if got := Review(source, Options{}, "compose.yaml", "    build: .\n"+variables); len(got) != want {
 			t.Errorf("%q: %q", variables, got)
 		}
+	}
+}
+
+func TestReviewNamesAnEndedDebian(t *testing.T) {
+	source := files(`package.json {"scripts": {"start": "node a.js"}}
+Dockerfile FROM node:20-bullseye\nRUN apt-get install -y cron\nCOPY . .\nEXPOSE 80\nCMD node a.js`)
+	if got := Review(source, Options{}, "compose.yaml", "    build: ."); len(got) != 1 || !strings.Contains(got[0], "ended") {
+		t.Errorf("%q", got)
 	}
 }
