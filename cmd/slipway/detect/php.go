@@ -122,7 +122,8 @@ func (p *php) connects() []driver {
 	bundled := p.bundled()
 	for name, text := range p.sources(".php") {
 		kind := find(`(mysql)i_connect\(|new (mysql)i\(|new (SQLite3)\(|\b(pg)_connect\(|["'](mysql|pgsql|sqlite):|`+
-			`(?i:(?:db_?type|driver)["'\]]* *(?:=>|=|,) *["'](mysql|pgsql)i?["'])`, text)
+			`(?i:(?:db_?type|driver)["'\]]* *(?:=>|=|,) *(?:["'](?:pdo_)?(mysql|pgsql)i?["']|`+
+			`[\w\\]*\b(mysql|postgres)::class))`, text)
 		if kind != "" && !slices.ContainsFunc(bundled, func(dir string) bool { return below(name, dir) }) {
 			return []driver{{family(kind), name}}
 		}

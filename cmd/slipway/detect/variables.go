@@ -162,10 +162,28 @@ func (l *detector) fillStage(name string, u *use) {
 			l.set(name, value, from)
 		}
 	}
+	if file, value := l.stageFile(name, u); file != "" {
+		l.set(name, value, file)
+	}
 	if _, known := l.env[name]; !known && matches(`(?i)^(?:dev|local)`, u.fallback) &&
 		(l.own == nil || l.own.env[name] == "") {
 		l.check("without %s, %s takes %q, which is for developers: set it with slipway env set", name, u.reader, u.fallback)
 	}
+}
+
+// stageFile returns the file of settings for production and the word for that in its name, if it is beside one that is
+// named after the default of a variable such as APP_ENV.
+func (l *detector) stageFile(name string, u *use) (file, value string) {
+	if !matches(`^(?:APP(?:LICATION)?_)?ENV`, name) || !matches(`^(?:dev|development|local)$`, u.fallback) {
+		return "", ""
+	}
+	for _, file := range l.names {
+		value := find(`(?:^|/)(?:conf\w*|settings)/(?:.*[/._-])?(prod|production)\.\w+$`, file)
+		if at := strings.LastIndex(file, value+"."); value != "" && l.has(file[:at]+u.fallback+path.Ext(file)) {
+			return file, value
+		}
+	}
+	return "", ""
 }
 
 // fillSettings sets a variable such as FLASK_CONFIG, which chooses among the settings of an app, to those for
