@@ -114,6 +114,10 @@ func (l *detector) checkFrontends() {
 		return
 	}
 	builds := l.code(l.glob("pom.xml", "build.gradle*", "mix.exs", "*.csproj", "*/*.csproj")...)
+	step := find(`(?m)^RUN .*\b((?:npm run|(?:yarn|pnpm|bun)(?: run)?) (?:build|prod)[\w:-]*)`, l.code(l.passed))
+	if step != "" && !matches(`node|npm|precompile|assets\.deploy|frontend`, l.Dockerfile+builds) {
+		l.check("%s has the step %s, and %s does not: add it there, or pages lack what it builds", l.passed, step, Beside)
+	}
 	for _, p := range l.frontends() {
 		if !slices.Contains(l.built, p.dir) && !strings.Contains(builds, path.Base(p.dir)) {
 			l.lacks = "the pages of " + p.dir
@@ -144,17 +148,23 @@ func (l *detector) nodeBeside(needed bool) (node, packages string) {
 // checkAssets names a style or script that pages load and git ignores, if the image has no step that could make it.
 func (l *detector) checkAssets() {
 	const (
-		loads  = `<(?:link|script)\b[^>\n]*?["']/?(\w[\w./-]*\.(?:css|js))["'?]`
-		builds = `(?m)\b(?:npm|yarn|pnpm|bun) run\b|precompile|assets\.deploy|asset-map|mvn|gradle|dotnet|hugo|jekyll`
+		loads  = `<(?:link|script)\b[^>\n]*?["'](?:@\{)?/?(\w[\w./-]*\.(?:css|js))["'?}]`
+		builds = `(?m)\b(?:npm|yarn|pnpm|bun) run\b|precompile|assets\.deploy|asset-map|dotnet|hugo|jekyll`
+		// plugins are those with which Maven and Gradle build pages.
+		plugins = `(?i)frontend|node|npm|yarn|vaadin|quinoa|web-bundler|sass|wro4j|tailwind|exec`
 	)
+	if matches(plugins, l.code(l.glob("pom.xml", "*/pom.xml", "build.gradle*", "*/build.gradle*")...)) {
+		return
+	}
 	if l.own != nil || matches(builds, l.Dockerfile) || matches(`"(?:postinstall|prepare)"`, l.read("package.json")) {
 		return
 	}
 	for name, text := range l.sources(slices.Concat(pageEndings, strings.Fields(".templ .tmpl .gohtml .twig .php"))...) {
-		for _, file := range findAll(loads, when(inProduction(name), text)) {
+		page := inProduction(strings.Replace(name, "templates/", "", 1)) // servers have their pages there
+		for _, file := range findAll(loads, when(page, text)) {
 			ignored := `(?m)(?:^|/)(?:` + regexp.QuoteMeta(path.Base(file)) + `|` + regexp.QuoteMeta(path.Dir(file)) + `)[/*]*$`
 			if (matches(ignored, l.read(".gitignore")) || strings.Contains(file, "bower_components")) &&
-				l.which(file, "*/"+file, "*/*/"+file, "*/*/*/"+file) == "" &&
+				l.which(file, "*/"+file, "*/*/"+file, "*/*/*/"+file, "src/main/*/*/"+file) == "" &&
 				!strings.Contains(strings.Join(l.Checks, " "), file) {
 				l.check("%s loads %s, which is not in the source: add the step that makes it to the Dockerfile", name, file)
 				return

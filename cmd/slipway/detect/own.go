@@ -66,7 +66,7 @@ func (l *detector) findDockerfile() {
 	if why := cmp.Or(l.passOver, l.unfit()); why != "" && l.keepOwn {
 		l.check("%s %s: correct it before you deploy", file, why)
 	} else if why != "" {
-		l.own, l.Build = nil, Build{Dockerfile: Beside}
+		l.own, l.Build, l.passed = nil, Build{Dockerfile: Beside}, file
 		l.check("%s %s, so the app is built with %s: add to that what else it needs", file, why, Beside)
 		return
 	}

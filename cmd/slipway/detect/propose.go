@@ -108,6 +108,8 @@ type detector struct {
 	// keepOwn says that it is used even if it is not for production, and passOver why it is not used in any case.
 	keepOwn  bool
 	passOver string
+	// passed is the name of that Dockerfile, if ours takes its place.
+	passed string
 	// lacks is something without which the image does not serve the app.
 	lacks string
 	// platforms are the settings for other platforms, and compose what a Compose file says.
