@@ -73,6 +73,9 @@ func (l *detector) findDockerfile() {
 	if why := l.outrun(); why != "" && !l.isPlain() {
 		l.check("%s %s: name a version of that tool", file, why)
 	}
+	if why := l.lacksTool(); why != "" && !l.installsUsual() {
+		l.doubt("%s %s: correct it before you deploy", file, why)
+	}
 	l.decide("the image", file)
 	for _, name := range sorted(l.own.env) { // its authors expect a volume there, also without VOLUME
 		dir := find(`^(?:\w+:/*)?(/(?:data|storage|uploads|db))(?:/|$)`, l.own.env[name])

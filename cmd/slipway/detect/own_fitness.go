@@ -45,6 +45,9 @@ func (l *detector) unfit() string {
 	if why := l.outrun(); why != "" && l.isPlain() {
 		return why
 	}
+	if why := l.lacksTool(); why != "" && l.installsUsual() {
+		return why
+	}
 	if slices.ContainsFunc(l.platforms, func(e *elsewhere) bool { return e.docker && e.command("web") != "" }) {
 		return ""
 	}
@@ -106,6 +109,47 @@ func (l *detector) outrun() string {
 	return ""
 }
 
+// lacksTool returns which program the app's own Dockerfile runs and does not have, or "".
+func (l *detector) lacksTool() string {
+	text := strings.ReplaceAll(l.code(l.own.file), "\\\n", " ")
+	return cmp.Or(lacksCorepack(text), l.lacksYarn(text), l.lacksPythonServer(text))
+}
+
+// lacksCorepack is for Node, which has left that out since version 25.
+func lacksCorepack(dockerfile string) string {
+	const newest = `(?:^|/)node(?:$|:(?:latest|current|alpine|slim))`
+	if matches(`(?:npm (?:install|i)|apk add) [^&;\n]*corepack`, dockerfile) {
+		return ""
+	}
+	for _, step := range compiled(`(?mi)^RUN .*\bcorepack (?:enable|prepare).*`).FindAllStringIndex(dockerfile, -1) {
+		base := declaredBy(dockerfile[:step[1]], "").base
+		if number(find(`(?:^|/)node:(\d+)`, base)) >= 25 || matches(newest, base) {
+			return "runs corepack, which " + base + " does not have"
+		}
+	}
+	return ""
+}
+
+// lacksYarn is for Yarn 1, which hands over to a later one only if it finds the settings that name it.
+func (l *detector) lacksYarn(dockerfile string) string {
+	before, _, installs := strings.Cut(dockerfile, "yarn install")
+	yarn := find(`^(yarn@[2-9][\d.]*)`, l.loosely("package.json").peek("packageManager"))
+	return when(installs && yarn != "" && matches(`(?m)^FROM (?:\S*/)?node\b|-g yarn`, before) &&
+		!matches(`corepack|\.yarn|yarn set version|cli-dist|(?m)^(?:COPY|ADD) (?:--\S+ )*\./? `, before),
+		"installs packages with Yarn 1 for a source that needs "+yarn)
+}
+
+// lacksPythonServer is for the servers of Python. Some packages bring one.
+func (l *detector) lacksPythonServer(dockerfile string) string {
+	server := find(`^(?:sh -c )?(?:exec )?(gunicorn|uvicorn|daphne|hypercorn)\b`, l.own.start)
+	brings := server + when(server == "uvicorn", `|fastapi(?:\[|-|.*extras)|gradio|chainlit|fasthtml|nicegui|mcp|\[standard`) +
+		when(server == "daphne", `|channels`) + when(server == "hypercorn", `|quart`)
+	lists := l.glob("*.txt", "*/*.txt", "*.toml", "*/*.toml", "*.lock", "Pipfile", "setup.*", "environment.y*ml")
+	return when(server != "" && matches(`(?:^|/)python\b`, l.own.base) && len(lists) > 0 &&
+		!matches(`(?:install|add) .*(?:`+brings+`)`, dockerfile) && !matches(`(?i)`+brings, l.code(lists...)),
+		"starts "+server+", which nothing installs")
+}
+
 // isPlain reports whether the app's own Dockerfile does nothing that ours would not: it has no script of its own, and
 // installs only compilers and drivers.
 func (l *detector) isPlain() bool {
@@ -117,7 +161,7 @@ func (l *detector) installsUsual() bool {
 	const usual = `^(?:-.*|build-(?:essential|base)|g?cc|g\+\+|make|git|curl|bash|tzdata|ca-certificates|openssl|libssl.*|` +
 		`pkg-?config|musl-dev|libc6?-.*|libffi-dev|python.*|node-gyp|libpq.*|postgresql.*|.*mysql.*|.*mariadb.*|netcat.*|` +
 		`libstdc.*|libncurses.*|(?:lib)?sqlite.*|locales|nodejs|npm|dumb-init|tini|wget|(?:un)?zip|gnupg|` +
-		`lib(?:zip|png|onig|xml2|icu|yaml)-dev)$`
+		`libjemalloc2|libvips|lib(?:zip|png|onig|xml2|icu|yaml)-dev)$`
 	text := strings.ReplaceAll(l.code(l.own.file), "\\\n", " ")
 	for _, names := range findAll(`(?:apt(?:-get)?|apk)(?: -\S+)* (?:install|add) ([^&;\n]*)`, text) {
 		if slices.ContainsFunc(strings.Fields(names), func(name string) bool { return !matches(usual, name) }) {
