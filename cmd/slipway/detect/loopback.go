@@ -37,9 +37,13 @@ func (l *detector) listenEverywhere(name, text, with string) string {
 
 // replaceStep returns the step that replaces a text in the image's copy of a file.
 func (l *detector) replaceStep(name, text, with string) string {
-	script := "s|" + compiled(`[\[\]\\.*^$|]`).ReplaceAllString(text, `\$0`) + "|" +
+	return "RUN sed -i " + commandLine([]string{replacement(text, with), "/" + path.Join(l.sourceDir(), name)}) + "\n"
+}
+
+// replacement returns the script for sed that replaces a text.
+func replacement(text, with string) string {
+	return "s|" + compiled(`[\[\]\\.*^$|]`).ReplaceAllString(text, `\$0`) + "|" +
 		compiled(`[\\&|]`).ReplaceAllString(with, `\$0`) + "|"
-	return "RUN sed -i " + commandLine([]string{script, "/" + path.Join(l.sourceDir(), name)}) + "\n"
 }
 
 // sourceDir returns the directory that has the source in our image, or in its stage for the build.

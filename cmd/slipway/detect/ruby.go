@@ -90,6 +90,12 @@ func (r *ruby) migrations() {
 	r.migrate("bundle exec "+command, "Gemfile")
 }
 
+// rubyLimits are gems whose versions before some release do not install or run on a later Ruby.
+var rubyLimits = []struct{ gem, before, ruby string }{
+	{"nokogiri", "1.18", "3.3"}, {"nokogiri", "1.16", "3.2"}, {"nokogiri", "1.14", "3.1"}, {"liquid", "4.0.4", "3.1"},
+	{"jekyll", "4.4", "3.3"},
+}
+
 // rubyVersion returns the tag of the image. Bundler insists on the very version that a Gemfile names.
 func (l *detector) rubyVersion(usual string) string {
 	from, line := l.pinned("ruby", ".ruby-version")
@@ -112,6 +118,11 @@ func (l *detector) rubyVersion(usual string) string {
 		for _, c := range [][2]string{{"7.1", "3.2"}, {"6.1", "2.7"}, {"5", "2.3"}} {
 			if older(l.locked("railties"), c[0]) {
 				version, from = c[1], "Rails "+l.locked("railties")+" in Gemfile.lock"
+			}
+		}
+		for _, c := range rubyLimits {
+			if has := l.locked(c.gem); older(has, c.before) && older(c.ruby, version) {
+				version, from = c.ruby, c.gem+" "+has+" in Gemfile.lock"
 			}
 		}
 	}
