@@ -84,7 +84,7 @@ func (p *python) django(found []driver) {
 	if name := p.which(path.Join(p.origin, "*.sqlite3")); name != "" {
 		p.check("the app starts without the rows of %s; to take them along, use manage.py dumpdata and loaddata", name)
 	}
-	p.migrate("python manage.py migrate --noinput"+when(p.lacksMigrations(), " --run-syncdb")+
+	p.migrate(p.djangoMigrate(text)+
 		when(strings.Contains(text, "db.DatabaseCache"), " && python manage.py createcachetable"), p.manage)
 	if !p.list.has("whitenoise") {
 		p.extra = append(p.extra, "whitenoise")
@@ -123,17 +123,35 @@ func (p *python) hasStartPage(module string, depth int) bool {
 	})
 }
 
-// lacksMigrations reports whether a part of the app has models, and nothing that makes their tables.
-func (p *python) lacksMigrations() bool {
+// djangoMigrate returns the command that makes the tables. Parts without migrations get theirs before all others with
+// --run-syncdb, and only SQLite allows a key to a table that does not exist yet.
+func (p *python) djangoMigrate(settings string) string {
+	const migrate = "python manage.py migrate --noinput"
+	parts := p.withoutMigrations()
+	if len(parts) == 0 {
+		return migrate
+	}
+	for _, name := range parts {
+		p.check("%s has no migrations, so its tables are made once and never changed: run python manage.py "+
+			"makemigrations %[1]s", name)
+	}
+	parts = slices.DeleteFunc(parts, func(name string) bool { return !matches(`["'.]`+name+`["'.]`, settings) })
+	if p.database() == nil || len(parts) == 0 {
+		return migrate + " --run-syncdb"
+	}
+	return "python manage.py makemigrations --noinput " + strings.Join(parts, " ") + " && " + migrate + " --run-syncdb"
+}
+
+// withoutMigrations returns the parts of the app that have models, and nothing that makes their tables.
+func (p *python) withoutMigrations() (parts []string) {
 	for name, text := range p.sources(".py") {
-		if dir := path.Dir(name); path.Base(name) == "models.py" && strings.Contains(text, "models.Model)") &&
-			!strings.Contains(text, "abstract") && p.which(dir+"/migrations/0*.py") == "" {
-			p.check("%s has no migrations, so its tables are made once and never changed: run python manage.py "+
-				"makemigrations %s", dir, path.Base(dir))
-			return true
+		dir := path.Dir(name)
+		if path.Base(name) == "models.py" && matches(`models\.Model\)|\(Abstract(?:Base)?User\b`, text) &&
+			!strings.Contains(text, "abstract") && p.which(dir+"/migrations/0*.py") == "" && matches(`^\w+$`, path.Base(dir)) {
+			parts = append(parts, path.Base(dir))
 		}
 	}
-	return false
+	return parts
 }
 
 // hasUploads reports whether the app may save uploads on the disk. Many settings use a bucket only if they get one.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -43,6 +44,7 @@ func (p *python) alchemy() {
 	if command := find(`\bflask (\w+)`, p.ownStart()); command != "" { // a command of the app may run the migrations
 		p.ownTables = p.mentions(`(?m)^def `+command+`\(.*\n(?:[ \t].*\n|\n)*?[ \t]+upgrade\(`, ".py")
 	}
+	p.checkColumns()
 	switch dir := path.Dir(p.which("migrations/versions", "*/migrations/versions")); {
 	case p.ownTables:
 	case p.migrationsOnlyAlter():
@@ -70,6 +72,28 @@ func (p *python) migrationsOnlyAlter() bool {
 	up := find(`(?s)def upgrade(.*?)(?:def downgrade|$)`, p.code(name))
 	return matches(`op\.(?:add|alter|drop)_column`, up) && !matches(`create_table|execute`, up) &&
 		p.mentions(`create_all\(`, ".py")
+}
+
+// checkColumns names a column of a model that no migration of Alembic has. Each query of that model fails.
+func (p *python) checkColumns() {
+	const column = `(?m)^    (\w+)(?:: .*)? = (?:\w+\.)?(?:Column|mapped_column)\(\s*[^"'\s]`
+	var revisions string
+	for _, text := range p.sources(".py") {
+		revisions += when(matches(`(?m)^down_revision\b`, text), text)
+	}
+	if !strings.Contains(revisions, "create_table") || matches(`create_all|\.sql\b`, revisions) {
+		return
+	}
+	for name, text := range p.sources(".py") {
+		for _, class := range strings.Split(when(inProduction(name), text), "\nclass ") {
+			columns := findAll(column, class)
+			missing := slices.DeleteFunc(slices.Clone(columns), func(c string) bool { return strings.Contains(revisions, c) })
+			if len(missing) > 0 && 2*len(missing) < len(columns) { // else the migrations are not for this model
+				p.doubt("%s has the column %s, and no migration adds it: write one before you deploy", name, missing[0])
+				return
+			}
+		}
+	}
 }
 
 // pointAlembic gives Alembic the address of the database, if it takes only the one in alembic.ini.
