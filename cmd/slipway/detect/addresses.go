@@ -8,10 +8,13 @@ import (
 )
 
 // Many apps have the address of a database on localhost in their source, and read none from a variable. For
-// JavaScript, Python, PHP and Go, the image gets a copy of that file which does.
+// JavaScript, Python, PHP, Go and Rust, the image gets a copy of that file which does.
 
 // patchDatabase adds the steps for that.
 func (l *detector) patchDatabase() {
+	if l.own == nil && l.has("Cargo.toml") {
+		l.patchRust()
+	}
 	if l.own != nil || l.which("Cargo.toml", "pom.xml", "build.gradle*", "Gemfile", "mix.exs", "*.sln", "*.csproj") != "" {
 		return
 	}
@@ -38,16 +41,32 @@ func (l *detector) patchDatabase() {
 	}
 }
 
+// patchRust changes an address that goes straight to a driver. A .env with another is often only for the tools of sqlx.
+func (l *detector) patchRust() {
+	const call = `\b(?:connect(?:_lazy)?|establish)\(("(?:postgres|mysql)\w*://(?:[^"@]*@)?(?:` + local + `)[^"]*")\)`
+	for name, text := range l.sources(".rs") {
+		for _, literal := range findAll(call, when(inProduction(name), text)) {
+			if l.databaseIs(family(find(`(\w+):`, literal))) {
+				l.wired = true
+				l.set("APP_DATABASE_URL", "${DATABASE_URL}", name)
+				l.patch += l.replaceStep(name, "("+literal+")", `(&std::env::var("APP_DATABASE_URL").unwrap())`)
+				l.decide("the image reads the address of the database from variables", name+" has one on localhost")
+			}
+		}
+	}
+}
+
 // patchRedis does the same for Redis, in JavaScript and Python.
 func (l *detector) patchRedis() {
 	const address = `(["']redis://(?:` + local + `)[:\d]*(?:/\d*)?["'])[,;)\]\s]`
+	const pair = `["']hosts["']: *\[(\(["'](?:redis|` + local + `)["'], *6379\))` // of Django Channels
 	if l.own != nil || l.resource("redis") == nil || l.sourceDir() != "app" ||
 		l.which("pom.xml", "build.gradle*", "Gemfile", "mix.exs", "*.sln", "*.csproj") != "" {
 		return
 	}
 	for name, text := range l.sources(".js", ".mjs", ".ts", ".py") {
-		for line := range strings.Lines(when(inProduction(name) && strings.Contains(text, "redis://"), text)) {
-			if url := find(`[=:(] *`+address, line); url != "" && !matches(`(?i)env|default|: str`, line) {
+		for line := range strings.Lines(when(inProduction(name) && matches(`redis://|6379`, text), text)) {
+			if url := find(`[=:(] *`+address+`|`+pair, line); url != "" && !matches(`(?i)env|default|: str`, line) {
 				l.patch += l.replaceStep(name, url, getenv(name, "REDIS_URL"))
 				l.about("REDIS_URL", name).read = true
 				l.decide("the image reads the address of Redis from a variable", name+" has one on localhost")

@@ -22,6 +22,7 @@ type use struct {
 	nearby             bool   // it is an address on localhost, also one that is computed
 	open               bool   // the user may have to set it
 	optional           bool   // a schema of the variables says that the app runs without it
+	preset             bool   // that schema has a number as its default
 	signs              bool   // the app signs its own tokens or cookies with it
 	baked              bool   // the build puts its value into the program
 	filled             bool   // the rack knows its value
@@ -208,6 +209,7 @@ func (l *detector) readLists(file, text string) {
 			entry := firstCalls(text[at[4]:])
 			optional := matches(`optional|default|nullish`, entry) || matches(`^[Jj]oi`, entry) && !matches(`required`, entry)
 			u := note(text[at[2]:at[3]], !optional)
+			u.preset = matches(`\bdefault[(:]\s*\d`, entry)
 			u.optional, u.fallback = optional, cmp.Or(u.fallback, find(`default[(:]\s*["'](https://[^"']+)`, entry))
 		}
 	}

@@ -312,7 +312,7 @@ func (l *detector) takeExample(name string, u *use) bool {
 	switch {
 	case u.read && !u.strict && u.lacksCredential(name):
 		return false
-	case u.kept && u.example != "" && !nearby:
+	case u.kept && u.example != "" && !nearby, u.preset:
 	case u.optional && !nearby && !usable:
 		return !matches(credential, name)
 	case u.read && !u.bare && !nearby && (!u.listed || !matches(credential, name) || u.fallback != ""):
