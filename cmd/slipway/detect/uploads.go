@@ -2,6 +2,7 @@ package detect
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -34,17 +35,21 @@ func (l *detector) keepFiles() {
 	}
 	root := l.workdir
 	if l.own != nil { // a new volume belongs to root, unless the image has the directory
-		root = when(l.own.runsAsRoot() && l.origin == "." && !l.has("composer.json"), l.own.workdir)
+		drops := l.has("composer.json") && !strings.Contains(l.own.base, "frankenphp") // other servers of PHP give up root
+		root = when(l.own.runsAsRoot() && l.origin == "." && !drops, l.own.workdir)
 	}
+	declared := l.own != nil && len(l.web.Volumes)+len(l.own.volumes)+len(l.run.mounts) > 0
 	saver, writer := l.inSource(savesUploads), l.inSource(writesFiles)
 	kept := false
 	for _, d := range l.uploadDirs(cmp.Or(saver, writer), saver != "") {
 		if root != "" && !l.ownKeeps(path.Join(root, d[0])) {
 			l.keep(l.volumeName("uploads"), path.Join(root, d[0]), "uploads", d[1])
 			kept = true
+		} else if root == "" && declared && saver != "" && !l.ownNames(d[0]) {
+			l.check("no volume has %s, so uploads there end with the process: add it under volumes in slipway.yml, and "+
+				"let the user of the image write there", d[0])
 		}
 	}
-	declared := l.own != nil && len(l.web.Volumes)+len(l.own.volumes)+len(l.run.mounts) > 0
 	if saver != "" && !kept && !declared && !l.keeps("/media") && !l.keeps("/uploads") {
 		l.lacks = "a volume for uploads"
 		l.check("%s saves uploads, which end with the process: add their directory under volumes in slipway.yml, and "+
@@ -72,6 +77,15 @@ func (l *detector) checkServed() {
 func (l *detector) ownKeeps(dir string) bool {
 	return l.own != nil && (slices.ContainsFunc(l.own.volumes, func(v string) bool { return below(dir, path.Clean(v)) }) ||
 		slices.ContainsFunc(l.run.mounts, func(m [2]string) bool { return below(dir, m[0]) }))
+}
+
+// ownNames reports whether the authors of an image have seen to a directory: a volume has it or has its name, or the
+// image links it elsewhere.
+func (l *detector) ownNames(dir string) bool {
+	whole := path.Join("/", l.own.workdir, dir)
+	volumes := fmt.Sprint(l.own.volumes, l.run.mounts, l.web.Volumes)
+	return l.ownKeeps(whole) || l.keeps(whole) || strings.Contains(volumes, strings.Split(dir, "/")[0]) ||
+		strings.Contains(volumes, path.Base(dir)) || matches(`\bln -`, l.code(l.own.file)+l.own.start)
 }
 
 // inSource returns the first source of the running app that matches a pattern, or "".
