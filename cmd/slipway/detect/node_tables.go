@@ -9,7 +9,8 @@ import (
 
 // migrations finds the command that makes the tables.
 func (n *node) migrations(packages []packageJSON) {
-	if n.database() == nil && !n.sqlite || !n.hasTools() || matches(`migrat|db[ :]push`, n.server) {
+	if n.database() == nil && !n.sqlite || !n.hasTools() || matches(`migrat|db[ :]push`, n.server) ||
+		n.inSource(`migrationsRun: *true`) != "" { // TypeORM then runs them at each start
 		return
 	}
 	for _, p := range packages {

@@ -162,6 +162,9 @@ func (l *detector) fillStage(name string, u *use) {
 			l.set(name, value, from)
 		}
 	}
+	if value := declaredBy(l.read(l.passed), "").env[name]; matches(`(?i)^prod(?:uction)?$`, value) {
+		l.set(name, value, l.passed)
+	}
 	if file, value := l.stageFile(name, u); file != "" {
 		l.set(name, value, file)
 	}
