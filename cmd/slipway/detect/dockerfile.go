@@ -152,5 +152,6 @@ func (d *declared) apply(command instructions.Command, expand func(string) strin
 
 // runsAsRoot reports whether the processes of the image seem to do so.
 func (d *declared) runsAsRoot() bool {
-	return matches(`^(?:|root|0)$`, d.user) && !matches(`nonroot|unprivileged|chainguard|bitnami|\bphp`, d.base)
+	return matches(`^(?:|root|0)$`, d.user) &&
+		(strings.Contains(d.base, "dunglas/frankenphp") || !matches(`nonroot|unprivileged|chainguard|bitnami|php`, d.base))
 }

@@ -119,7 +119,8 @@ func (n *node) volumes() {
 // checkLateFiles names a source that saves files among those of the site. Only the server for developers finds them
 // there: the one for production knows the files that its build or its start has seen.
 func (n *node) checkLateFiles() {
-	dir := map[string]string{"@sveltejs/kit": "static", "next": "public", "nuxt": "public", "astro": "public"}[n.framework.name]
+	dirs := map[string]string{"@sveltejs/kit": "static", "next": "public", "nuxt": "public", "astro": "public"}
+	dir := dirs[n.framework.name]
 	for name, text := range n.sources(scriptEndings...) {
 		if dir != "" && inProduction(name) && matches(`\b(?:writeFile(?:Sync)?|createWriteStream)\(`, text) &&
 			matches(`(?i)formData|multipart|upload`, text) && matches("[\"'`}](?:\\.?/)?"+dir+"[/\"'`]", text) {
