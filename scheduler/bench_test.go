@@ -46,8 +46,7 @@ func BenchmarkSchedule(b *testing.B) {
 		for _, count := range []int{1, 300, 1000, 1200} {
 			for _, spread := range []bool{false, true} {
 				b.Run(fmt.Sprintf("nodes=%d/count=%d/spread=%v", nodes, count, spread), func(b *testing.B) {
-					r := newRack()
-					benchNodes(r, nodes)
+					r := newLargeRack(nodes, 0, 0) // which finds a node at once
 					r.AddSpec("R1", benchSpec("web", spread))
 					r.Want("web", api.Want{Release: "R1", Count: count})
 					b.ReportAllocs()
