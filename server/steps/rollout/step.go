@@ -23,6 +23,7 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 	leaving := draining(v)
 	for _, a := range apps(v, ch) {
 		if a.Deleting {
+			cmds = append(cmds, wantNothing(v, a.Name)...)
 			continue
 		}
 		p := &pass{v: v, app: a, in: in, draining: leaving}
@@ -31,6 +32,17 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 		wake = steps.Sooner(wake, p.wake)
 	}
 	return cmds, wake
+}
+
+// wantNothing takes back the copies that a deleted app still wants. The deletion has done that once, but a decision from
+// before it may have entered the log after it. The scheduler would then replace each copy that is stopped, without end.
+func wantNothing(v *state.View, app api.AppName) (cmds []state.Command) {
+	for s := range v.Services(app) {
+		if len(s.Want) > 0 {
+			cmds = append(cmds, state.SetWant{Key: s.Key})
+		}
+	}
+	return cmds
 }
 
 // draining returns the names of the nodes that drain.
