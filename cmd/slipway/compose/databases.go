@@ -103,7 +103,8 @@ func backupsOf(s types.ServiceConfig) string {
 
 // database describes a service as a resource, or says why it cannot be one.
 func (c *converter) database(s types.ServiceConfig, kind string) (*database, error) {
-	d := &database{kind: kind, env: c.databaseEnvironment(s), table: draft.New(), data: "/var/lib/mysql"}
+	d := &database{kind: kind, table: draft.New(), data: "/var/lib/mysql"}
+	d.env = c.databaseEnvironment(s, d)
 	if d.isRedis() {
 		d.data = "/data"
 	} else if d.isPostgres() {
@@ -155,12 +156,27 @@ func (c *converter) dropOwnAddress(s types.ServiceConfig, d *database) {
 	}
 }
 
-// ofDatabases matches the variables that the images of databases read.
-var ofDatabases = pattern.New(`^(POSTGRES_|PG|MYSQL_|MARIADB_|TZ$|LANG$|LC_)`)
+// These match the variables that all images of databases read, and those that only one kind does.
+var (
+	ofAll      = pattern.New(`^(TZ$|LANG$|LC_)`)
+	ofPostgres = pattern.New(`^(POSTGRES_|PG)`)
+	ofMySQL    = pattern.New(`^(MYSQL_|MARIADB_)`)
+)
+
+// reads reports whether the image of a database reads a variable.
+func (d *database) reads(name string) bool {
+	switch {
+	case ofAll.MatchString(name):
+		return true
+	case d.isPostgres():
+		return ofPostgres.MatchString(name)
+	}
+	return !d.isRedis() && ofMySQL.MatchString(name)
+}
 
 // databaseEnvironment returns the variables of a database. Of an env file, which is often that of the whole app, it
 // takes only those that the image reads, unless there are scripts that could read others.
-func (c *converter) databaseEnvironment(s types.ServiceConfig) map[string]string {
+func (c *converter) databaseEnvironment(s types.ServiceConfig, d *database) map[string]string {
 	scripts := slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool {
 		return strings.Contains(v.Target, "initdb")
 	})
@@ -168,7 +184,7 @@ func (c *converter) databaseEnvironment(s types.ServiceConfig) map[string]string
 	app := c.vars.environment()
 	for _, name := range sortedKeys(all) {
 		switch {
-		case !scripts && !hasKey(s.Environment, name) && !ofDatabases.MatchString(name):
+		case !scripts && !hasKey(s.Environment, name) && !d.reads(name):
 		case all[name] != nil:
 			env[name] = *all[name]
 		case hasKey(app, name):

@@ -1,6 +1,9 @@
 package compose
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestPostgresMayShareTheVariablesOfItsClients(t *testing.T) {
 	for variables, want := range map[string]string{
@@ -17,4 +20,20 @@ func TestPostgresMayShareTheVariablesOfItsClients(t *testing.T) {
 		earlier := deploy(t, Options{Dir: dir, Previous: "x-compose: {databases: {db: service}}\n"})
 		equal(t, earlier.Services[0], "service db")
 	}
+}
+
+func TestDatabasesMayShareOneEnvFile(t *testing.T) {
+	d := deploy(t, Options{Dir: project(t, `services:
+  cache: {image: 'redis:7', env_file: .env}
+  mysql: {image: 'mysql:8.4', env_file: .env}
+  pg: {image: 'postgres:16', env_file: .env}
+-- .env --
+POSTGRES_PASSWORD=a
+POSTGRES_INITDB_ARGS=--data-checksums
+MYSQL_ROOT_PASSWORD=b
+TZ=UTC
+`)})
+	equal(t, d.Services, []string{"resource cache", "resource mysql", "resource pg"})
+	equal(t, strings.Count(d.Manifest, "POSTGRES_INITDB_ARGS="), 1)
+	equal(t, strings.Count(d.Manifest, "TZ="), 3)
 }
