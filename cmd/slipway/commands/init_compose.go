@@ -22,7 +22,7 @@ const askRackMax = 5 * time.Second
 // initFromCompose writes the manifest that deploy would make of the Compose files of a directory. done is false if
 // there are none, if they have only the databases of an app that is built from the source, or if they are refused.
 func (s CLI) initFromCompose(ctx context.Context, dir string, flags source.ComposeFlags) (done bool, err error) {
-	if !source.IsCompose(dir, "") {
+	if !source.IsCompose(dir, "", s.Env) {
 		return false, nil
 	}
 	m, err := s.readForInit(ctx, source.Request{Dir: dir, Compose: flags})

@@ -132,7 +132,7 @@ func (s CLI) whatIfDeployCommand() *cobra.Command {
 			dir := shell.Directory(args)
 			app, err := s.AppIn(dir)
 			r := source.Request{Dir: dir, Name: name, App: app}
-			if err == nil && source.IsCompose(dir, name) {
+			if err == nil && source.IsCompose(dir, name, s.Env) {
 				r.Rack, err = s.Connect(ctx)
 			}
 			if err != nil {

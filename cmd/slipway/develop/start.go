@@ -55,7 +55,7 @@ func (s CLI) startCommand() *cobra.Command {
 }
 
 func (s CLI) start(ctx context.Context, f startFlags) error {
-	if _, err := source.ReadManifest(".", f.manifest); err != nil && !source.IsCompose(".", f.manifest) {
+	if _, err := source.ReadManifest(".", f.manifest); err != nil && !source.IsCompose(".", f.manifest, s.Env) {
 		return err // before anything is created
 	}
 	if f.shift < 0 {

@@ -48,10 +48,8 @@ type Request struct {
 }
 
 // IsCompose reports whether Compose files describe the app: the named file is one, or there is one and no manifest.
-func IsCompose(dir, name string) bool { return isCompose(dir, name, nil) }
-
-// isCompose is IsCompose for a command whose environment may have COMPOSE_FILE.
-func isCompose(dir, name string, env map[string]string) bool {
+// env is the environment of the command, which may have COMPOSE_FILE.
+func IsCompose(dir, name string, env map[string]string) bool {
 	m, err := ReadManifest(dir, name)
 	if name == "" {
 		return api.CodeOf(err) == api.CodeNotFound && (compose.Find(dir) != "" || compose.Chosen(dir, env))
@@ -65,7 +63,7 @@ func Read(ctx context.Context, s *shell.Shell, r Request) (ManifestFile, error) 
 	if r.Compose.Pushed {
 		env = nil
 	}
-	if !isCompose(r.Dir, r.Name, env) {
+	if !IsCompose(r.Dir, r.Name, env) {
 		m, err := ReadManifest(r.Dir, r.Name)
 		if err == nil && (len(r.Compose.Profiles) > 0 || r.Compose.UpdateEnv) {
 			err = shell.Usage("--profile and --update-env are for Compose files, and %s is a manifest", m.Name)

@@ -73,7 +73,7 @@ func read(ctx context.Context, u console.Upload) (source.ManifestFile, error) {
 	if err := checkIgnores(u.Dir); err != nil {
 		return source.ManifestFile{}, err
 	}
-	if !source.IsCompose(u.Dir, u.File) {
+	if !source.IsCompose(u.Dir, u.File, nil) {
 		m, err := source.ReadManifest(u.Dir, u.File)
 		if api.CodeOf(err) == api.CodeNotFound && u.File == "" {
 			err = errors.New("the upload has no slipway.yml, convox.yml or compose.yaml; slipway init writes one")
