@@ -74,11 +74,11 @@ func TestHostileInputs(t *testing.T) {
 		{"volume target root", service("volumes: [/]"), `line 3: service web: volume "/" must be mounted at an absolute path without . or .., and not at /`},
 		{"volume name dots", service("volumes: ['..:/x']"), `line 3: service web: volume "..:/x" must have an absolute path or a name as its source`},
 
-		{"privileged", service("privileged: true"), `line 3: service web is privileged: it controls the node it runs on, which this rack does not allow; remove it`},
-		{"capability", service("securityContext: {capabilities: {add: [CAP_SYS_ADMIN]}}"), `line 3: service web adds the capability SYS_ADMIN, with which it can take over its node, which this rack does not allow; remove it`},
-		{"every capability", service("securityContext: {capabilities: {add: [ALL]}}"), `line 3: service web adds the capability ALL, with which it can take over its node, which this rack does not allow; remove it`},
+		{"privileged", service("privileged: true"), `line 3: service web is privileged: it controls the node it runs on, which this rack does not allow; remove it, or start the servers and agents with --allow-privileged`},
+		{"capability", service("securityContext: {capabilities: {add: [CAP_SYS_ADMIN]}}"), `line 3: service web adds the capability SYS_ADMIN, with which it can take over its node, which this rack does not allow; remove it, or start the servers and agents with --allow-privileged`},
+		{"every capability", service("securityContext: {capabilities: {add: [ALL]}}"), `line 3: service web adds the capability ALL, with which it can take over its node, which this rack does not allow; remove it, or start the servers and agents with --allow-privileged`},
 		{"lower-case capability", service("securityContext: {capabilities: {add: [sys_admin]}}"), `line 3: services.web.securityContext.capabilities.add[0] must be a capability such as NET_ADMIN, got "sys_admin"`},
-		{"seccomp", service("securityContext: {seccompProfile: Unconfined}"), `line 3: service web runs without a seccomp profile, which this rack does not allow; remove it`},
+		{"seccomp", service("securityContext: {seccompProfile: Unconfined}"), `line 3: service web runs without a seccomp profile, which this rack does not allow; remove it, or start the servers and agents with --allow-privileged`},
 
 		{"cron command", timer("'* * * * *;cmd'"), `line 2: invalid schedule expression: * * * * *;cmd (the day of the week must be *, or values from 0 to 7 with , - and /)`},
 		{"cron lines", timer(`"* * * * *\n* * * * *"`), `line 2: invalid schedule expression: "* * * * *\n* * * * *"; write the five fields of cron, such as 0 3 * * *, or a word such as @daily`},

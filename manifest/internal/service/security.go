@@ -51,7 +51,7 @@ func (l *Loader) reportPrivilege(n *tree.Node, format string, args ...any) {
 		return
 	}
 	l.Problem(n, format+", which this rack does not allow", args...).
-		Hint("remove it")
+		Hint("remove it, or start the servers and agents with --allow-privileged")
 }
 
 func numericID(n *tree.Node) *int64 {
