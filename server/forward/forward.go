@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
@@ -30,6 +31,9 @@ const (
 	LeaderWait = 10 * time.Second
 	// leaderPoll is how often a waiting call checks for a leader.
 	leaderPoll = 20 * time.Millisecond
+	// redialMax is the longest wait between two attempts to reach a server. Calls fail during it, also if that server is
+	// back and leads again.
+	redialMax = time.Second
 )
 
 // Forwarder forwards the calls of users, and of machines that join, to the leader. It forwards their credentials too,
@@ -257,7 +261,10 @@ func (f *Forwarder) Connect(addr string) (*leaderConn, error) {
 		f.conn.Calls.Add(1)
 		return f.conn, nil
 	}
+	wait := backoff.DefaultConfig
+	wait.MaxDelay = redialMax
 	conn, err := grpc.NewClient("passthrough:///"+addr, append([]grpc.DialOption{
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: wait, MinConnectTimeout: LeaderWait}),
 		grpc.WithTransportCredentials(credentials.NewTLS(f.identity.Client(machine.RoleServer))), grpc.WithNoProxy(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MessageMax), grpc.MaxCallSendMsgSize(MessageMax)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),

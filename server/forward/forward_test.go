@@ -2,15 +2,20 @@ package forward
 
 import (
 	"context"
+	"errors"
 	"net"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/test/bufconn"
 
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/e2e/virtual"
 )
 
 // TestAChangeIsRepeatedWhileTheLeaderChanges: if the leader refuses a change because it is no longer the leader, the
@@ -82,4 +87,43 @@ func TestACallOutlivesNewCertificates(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
+}
+
+// TestALeaderIsReachedSoonAfterALongAbsence: a server that was away and leads again gets calls within seconds, however
+// often the forwarder has failed to reach it.
+func TestALeaderIsReachedSoonAfterALongAbsence(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		listener, g := bufconn.Listen(1<<20), grpc.NewServer()
+		leader := slowLeader{asked: make(chan struct{}), may: make(chan struct{})}
+		close(leader.may)
+		pb.RegisterControlServer(g, leader)
+		go g.Serve(listener)
+		defer g.Stop()
+		var back atomic.Bool
+		f, err := New(func() bool { return false }, func() string { return "leader" }, &machine.Identity{},
+			grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+				if !back.Load() {
+					return nil, errors.New("connection refused")
+				}
+				return listener.DialContext(ctx)
+			}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		promote := func() error {
+			_, err := f.Unary(t.Context(), &pb.ObjectRequest{}, &grpc.UnaryServerInfo{FullMethod: pb.Control_Promote_FullMethodName}, nil)
+			return err
+		}
+		if promote() == nil {
+			t.Fatal("a leader that is away has answered")
+		}
+		time.Sleep(10 * time.Minute) // virtual
+		back.Store(true)
+		time.Sleep(2 * time.Second) // virtual
+		if err := promote(); err != nil {
+			t.Error(err)
+		}
+	})
 }
