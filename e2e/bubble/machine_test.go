@@ -18,6 +18,7 @@ import (
 	"slipway/agent/health"
 	"slipway/agent/logs"
 	"slipway/api"
+	"slipway/api/client"
 	identity "slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/runtime"
@@ -170,7 +171,7 @@ func (m *machine) powerOn() {
 }
 
 // dial connects as cmd/slipwayd does: the first time the machine joins the rack.
-func (m *machine) dial() *grpc.ClientConn {
+func (m *machine) dial() *client.Conn {
 	m.rack.t.Helper()
 	dir := filepath.Join(m.dir, "machine")
 	id, err := identity.Open(dir)
@@ -183,7 +184,7 @@ func (m *machine) dial() *grpc.ClientConn {
 	if err != nil {
 		m.rack.t.Fatal(err)
 	}
-	conn, err := grpc.NewClient("passthrough:///"+grpcAddr, grpc.WithContextDialer(m.line.dial(m.rack.dial)),
+	conn, err := client.NewConn([]string{grpcAddr}, grpc.WithContextDialer(m.line.dial(m.rack.dial)),
 		grpc.WithTransportCredentials(credentials.NewTLS(id.Client(identity.RoleServer))))
 	if err != nil {
 		m.rack.t.Fatal(err)
