@@ -193,6 +193,8 @@ func (p *php) version() string {
 	case p.lock == nil && !p.Left.IsZero() && older(version, "8") && strings.Contains(tried, ".") &&
 		strings.HasPrefix(allowed, ">"): // its packages may not allow what it does
 		version, from = max(tried, "7.4"), by
+	case version == "" && p.composer == nil:
+		version, from = "8.4", "no composer.json"
 	case version == "", p.lock == nil && matches(`(?:\^|>=) ?8|>= ?7`, allowed) && older(version, "8.4") &&
 		!older(p.composer.peek("require", "laravel/framework"), "11"):
 		version = "8.4"
