@@ -43,6 +43,7 @@ var moreConfigs = map[string]v1.Config{
 	"python:3.11-slim": python, "ruby:3.4-slim": ruby, "php:8.4-apache": php, "composer:2": {},
 	"maven:3-eclipse-temurin-17": java, "eclipse-temurin:17-jre": java, "node:24": node, "gohugoio/hugo:latest": hugo,
 	"rust:1-bookworm": {}, "debian:bookworm-slim": {}, "elixir:1.18": elixir, "elixir:1.18-slim": elixir,
+	"python:3.13": python,
 }
 
 // baseImages makes the images and puts them into the registry of the rack.
