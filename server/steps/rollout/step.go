@@ -34,8 +34,8 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 	return cmds, wake
 }
 
-// wantNothing takes back the copies that a deleted app still wants. The deletion has done that once, but a decision from
-// before it may have entered the log after it. The scheduler would then replace each copy that is stopped, without end.
+// wantNothing takes back the copies that a deleted app still wants. The deletion has done that once, but an older
+// decision may have entered the log after it. The scheduler would then replace each copy that is stopped, without end.
 func wantNothing(v *state.View, app api.AppName) (cmds []state.Command) {
 	for s := range v.Services(app) {
 		if len(s.Want) > 0 {
