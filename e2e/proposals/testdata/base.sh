@@ -11,7 +11,7 @@ packages="base-files bash dash coreutils grep sed mawk findutils tar gzip libc-b
 	apache2 libapache2-mod-php php-cli php-sqlite3 composer
 	default-jdk-headless maven libmaven-jar-plugin-java libmaven-resources-plugin-java libmaven-compiler-plugin-java
 	libsurefire-java python3-whitenoise python3-flask-sqlalchemy hugo elixir cargo sqlite3
-	libmaven-dependency-plugin-java python3-venv python3-psycopg2 python3-celery python3-rq python3-flask-migrate
+	libmaven-dependency-plugin-java python3-venv python3-psycopg2 celery python3-rq python3-flask-migrate
 	python3-flask-socketio python3-eventlet daphne python3-django-channels python3-channels-redis php-pgsql"
 # What these packages need only to be installed, or for pages that no app here has.
 unneeded='^(adduser|apt|dpkg|eslint|fonts-.*|gyp|handlebars|libicu-dev|libjs-.*|libnode.*|node-.*|nodejs|npm|rollup'
