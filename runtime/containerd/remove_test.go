@@ -18,20 +18,26 @@ import (
 	"slipway/runtime/runtimetest"
 )
 
-// recordRunc puts a program in front of runc that records its arguments.
-func recordRunc(t *testing.T) (calls func() string) {
+// beforeRunc puts a program in front of runc that runs a line of shell first.
+func beforeRunc(t *testing.T, line string) {
 	t.Helper()
 	runc, err := exec.LookPath("runc")
 	if err != nil {
 		t.Skip("needs runc")
 	}
 	dir := t.TempDir()
-	list := filepath.Join(dir, "calls")
-	script := fmt.Sprintf("#!/bin/sh\necho \"$*\" >>%s\nexec %s \"$@\"\n", list, runc)
+	script := fmt.Sprintf("#!/bin/sh\n%s\nexec %s \"$@\"\n", line, runc)
 	if err := os.WriteFile(filepath.Join(dir, "runc"), []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+}
+
+// recordRunc records the arguments of each call of runc.
+func recordRunc(t *testing.T) (calls func() string) {
+	t.Helper()
+	list := filepath.Join(t.TempDir(), "calls")
+	beforeRunc(t, `echo "$*" >>`+list)
 	return func() string {
 		b, err := os.ReadFile(list)
 		if err != nil {
@@ -90,8 +96,10 @@ func TestRemoveKillsOnlyWhatRuns(t *testing.T) {
 	}
 }
 
-// TestRemoveWithAShimThatHangs: the shim is killed, and everything is removed.
+// TestRemoveWithAShimThatHangs: the shim is killed, and everything is removed, also if the daemon is slow to clean up
+// after it. So the container can start again at once.
 func TestRemoveWithAShimThatHangs(t *testing.T) {
+	beforeRunc(t, `case "$*" in *" delete "*) sleep 1; esac`)
 	m := newMachine(t)
 	image := runtimetest.Image{}
 	image.Entrypoint = []string{"/bin/sh", "-c"}
@@ -99,12 +107,17 @@ func TestRemoveWithAShimThatHangs(t *testing.T) {
 	if _, err := m.engine.Pull(t.Context(), ref, nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.engine.Create(t.Context(), runtime.Spec{ID: "phangs", Image: ref, Command: []string{"sleep 1000"}}); err != nil {
-		t.Fatal(err)
+	start := func() {
+		t.Helper()
+		spec := runtime.Spec{ID: "phangs", Image: ref, Command: []string{"sleep 1000"}}
+		if err := m.engine.Create(t.Context(), spec); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := m.engine.Start(t.Context(), "phangs"); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if _, err := m.engine.Start(t.Context(), "phangs"); err != nil {
-		t.Fatal(err)
-	}
+	start()
 	shim, err := m.engine.shimOf("phangs")
 	if err != nil || shim == 0 {
 		t.Fatalf("shim %d: %v", shim, err)
@@ -119,5 +132,9 @@ func TestRemoveWithAShimThatHangs(t *testing.T) {
 	}
 	if left := m.leftOf(t, "phangs"); left != "" {
 		t.Errorf("this is left:\n%s", left)
+	}
+	start()
+	if err := m.engine.Remove(ctx, "phangs"); err != nil {
+		t.Error(err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,37 +18,63 @@ import (
 // shimWait limits the wait for a killed process to disappear.
 const shimWait = 10 * time.Second
 
+// cleanupWait limits the wait for the daemon to clean up after a shim. By default, it gives up after 5 seconds.
+const cleanupWait = 6 * time.Second
+
 // reapShim kills the shim of a container without a task. If the daemon is killed while it creates a task, the shim
-// stays, but the daemon does not list the task after its restart (containerd#10421). When the shim ends, the daemon
-// notices it and cleans up most of the rest.
+// stays, but the daemon does not list the task after its restart (containerd#10421).
+//
+// When a shim ends, the daemon notices it and cleans up most of the rest. Meanwhile it says that there is no task, but
+// refuses a new one with the same ID. So reapShim waits until the bundle has gone, which the daemon removes last.
 func (e *Engine) reapShim(ctx context.Context, id api.ProcessID) error {
 	pid, err := e.shimOf(id)
 	if err != nil || pid == 0 {
 		return err
 	}
+	bundle, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)) // empty if the shim has just ended
+	if err := e.killShim(ctx, pid, id); err != nil {
+		return err
+	}
+	within(ctx, cleanupWait, func() bool { // a bundle that the daemon has forgotten stays until its next start
+		_, err := os.Stat(bundle)
+		return err != nil
+	})
+	return nil
+}
+
+// killShim ends a shim, unless it is the daemon's way to clean up after one.
+func (e *Engine) killShim(ctx context.Context, pid int, id api.ProcessID) error {
 	shim, err := os.FindProcess(pid) // a handle, safe if the PID is reused
 	if err != nil {
 		return fmt.Errorf("shim of container %s: %w", id, err)
 	}
 	defer shim.Release()
-	if !e.isShim(pid, id) {
-		return nil // it has already ended
+	if e.roleOf(pid, id) != shimServes {
+		return nil
 	}
 	if err := shim.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("end shim of container %s: %w", id, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, shimWait)
+	if !within(ctx, shimWait, func() bool { return e.roleOf(pid, id) != shimServes }) {
+		return api.Errorf(api.CodeUnavailable, "the shim of container %s does not end", id)
+	}
+	return nil
+}
+
+// within reports whether something becomes true in time.
+func within(ctx context.Context, limit time.Duration, done func() bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for e.isShim(pid, id) {
+	for !done() {
 		select {
 		case <-ctx.Done():
-			return api.Errorf(api.CodeUnavailable, "the shim of container %s does not end", id)
+			return false
 		case <-tick.C:
 		}
 	}
-	return nil
+	return true
 }
 
 // shimSocket returns the path of the socket of a container's shim. The file remains if the shim was killed.
@@ -58,31 +83,54 @@ func (e *Engine) shimSocket(id api.ProcessID) string {
 	return fmt.Sprintf("/run/containerd/s/%x", name)
 }
 
-// shimOf returns the PID of a container's shim, 0 if there is none.
+// shimOf returns the PID of a container's shim, or else of the one that cleans up after it. It is 0 if there is none.
 func (e *Engine) shimOf(id api.ProcessID) (int, error) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		return 0, fmt.Errorf("look for the shim of container %s: %w", id, err)
 	}
+	cleaner := 0
 	for _, entry := range entries {
-		if pid, err := strconv.Atoi(entry.Name()); err == nil && e.isShim(pid, id) {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue
+		}
+		switch e.roleOf(pid, id) {
+		case shimServes:
 			return pid, nil
+		case shimCleans:
+			cleaner = pid
 		}
 	}
-	return 0, nil
+	return cleaner, nil
 }
 
-// isShim reports whether a process is the shim of a container, by its command line. The daemon also runs the same
-// program with an additional argument, "start" or "delete", to start a shim and to clean up.
-func (e *Engine) isShim(pid int, id api.ProcessID) bool {
+// shimRole is what a process does for a container. The daemon also runs the program of the shim with an additional
+// argument, "start" or "delete", to start a shim and to clean up.
+type shimRole int
+
+const (
+	noShim shimRole = iota
+	shimServes
+	shimCleans
+)
+
+// roleOf tells the role of a process by its command line.
+func (e *Engine) roleOf(pid int, id api.ProcessID) shimRole {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	if err != nil {
-		return false
+		return noShim
 	}
 	args := strings.Split(string(bytes.TrimRight(b, "\x00")), "\x00")
-	return strings.HasPrefix(filepath.Base(args[0]), "containerd-shim-") && !slices.Contains([]string{"start", "delete"},
-		args[len(args)-1]) &&
-		valueOf(args, "-namespace") == e.cfg.Namespace && valueOf(args, "-id") == string(id)
+	last := args[len(args)-1]
+	switch {
+	case !strings.HasPrefix(filepath.Base(args[0]), "containerd-shim-"), last == "start",
+		valueOf(args, "-namespace") != e.cfg.Namespace, valueOf(args, "-id") != string(id):
+		return noShim
+	case last == "delete":
+		return shimCleans
+	}
+	return shimServes
 }
 
 func valueOf(args []string, flag string) string {
