@@ -151,7 +151,8 @@ long: install bin/tools/mcp-sdk
 	$(GO) test -count=1 -timeout 40m -run '$(call beginning,$(LONG) AppsOfOthers KilledAtAnyMoment DataOutlives)' ./e2e/rack \
 		-artifacts -outputdir bin/artifacts -args -foreign -kills 30 -week -deployments 50
 	$(GO) test -count=1 -run 'TestPages$$' ./server/console -args -widths 390,1024,1440
-	$(GO) test -count=1 -timeout 30m -run '$(call beginning,$(LONG) PowerFailure)' ./e2e/cluster -args -power-failures 6
+	$(GO) test -count=1 -timeout 30m -run '$(call beginning,$(LONG) PowerFailure NothingLeaks)' ./e2e/cluster \
+		-args -power-failures 6 -leak-rounds 10
 	$(GO) test -count=1 -timeout 30m -run TestOverload ./e2e/fleet -args -overload
 	$(GO) test -count=1 -run TestTheTypeScriptClient ./cmd/slipway -args -mcp-sdk '$(CURDIR)/bin/tools/mcp-sdk'
 	scripts/unpack.sh bin/tools/nginx nginx

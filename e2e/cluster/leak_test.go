@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -12,15 +13,13 @@ import (
 	"slipway/api/client"
 )
 
-// The cycles of TestNothingLeaks: rounds of so many copies that start, are killed or asked to stop,
-// and go.
-const (
-	leakRounds = 10
-	leakCopies = 12
-)
+var leakRounds = flag.Int("leak-rounds", 4, "the rounds of TestNothingLeaks")
 
-// TestNothingLeaks starts, stops and kills 120 processes on one node and compares what is left
-// with what there was before.
+// leakCopies is how many copies start in each round, and are killed or asked to stop.
+const leakCopies = 12
+
+// TestNothingLeaks starts, stops and kills processes on one node, and compares what is left with what there was before.
+// With four rounds, a leak of each killed process, or of each stopped one, is twice the slack.
 func TestNothingLeaks(t *testing.T) {
 	r := start(t, "", 1, 1)
 	r.deploy("shop", leakCopies)
@@ -36,7 +35,7 @@ func TestNothingLeaks(t *testing.T) {
 	}
 	none()
 	before := r.left()
-	for round := range leakRounds {
+	for round := range *leakRounds {
 		r.Must("scale", "web", "--count", fmt.Sprint(leakCopies), "-a", "shop")
 		r.complete("shop", leakCopies)
 		if round%2 == 1 { // half of them do not go willingly
@@ -69,7 +68,7 @@ func TestNothingLeaks(t *testing.T) {
 		}
 		return strings.Join(more, "\n"), len(more) == 0
 	})
-	t.Logf("%d processes later: %v, before: %v", leakRounds*leakCopies, last, before)
+	t.Logf("%d processes later: %v, before: %v", *leakRounds*leakCopies, last, before)
 }
 
 // idleMax is longer than any connection is kept for its next use: what has leaked stays longer.

@@ -2,6 +2,7 @@ package proposals
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,12 +11,12 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/google/go-containerregistry/pkg/compression"
 	"github.com/google/go-containerregistry/pkg/crane"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/klauspost/compress/zstd"
 
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
@@ -59,8 +60,7 @@ func baseImages(t *testing.T, r *rig.Test) {
 		defer unlock()
 		return rootArchive(t, kept)
 	}()
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return os.Open(file) },
-		tarball.WithCompression(compression.None))
+	layer, err := tarball.LayerFromFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,8 @@ func baseImages(t *testing.T, r *rig.Test) {
 	r.Must("images", "push", saved)
 }
 
-// rootArchive returns the archive with the files of the images. It is kept until there are newer package lists.
+// rootArchive returns the archive with the files of the images. It is kept until there are newer package lists. It is
+// kept compressed, or each run would compress it twice: for its digest, and to save it.
 func rootArchive(t *testing.T, kept string) (file string) {
 	t.Helper()
 	kind := "quick"
@@ -97,7 +98,7 @@ func rootArchive(t *testing.T, kept string) (file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file = filepath.Join(kept, fmt.Sprintf("%s-%.4x.tar", kind, sha256.Sum256(script)))
+	file = filepath.Join(kept, fmt.Sprintf("%s-%.4x.tar.zst", kind, sha256.Sum256(script)))
 	lists, errLists := os.Stat("/var/lib/apt/lists")
 	made, err := os.Stat(file)
 	if err == nil && errLists == nil && made.ModTime().After(lists.ModTime()) {
@@ -111,10 +112,32 @@ func rootArchive(t *testing.T, kept string) (file string) {
 	if out, err := exec.Command("testdata/base.sh", dir, kind).CombinedOutput(); err != nil {
 		t.Fatalf("base.sh: %v\n%s", err, out)
 	}
-	if err := os.Rename(filepath.Join(dir, "root.tar"), file); err != nil {
+	packed := filepath.Join(dir, "root.tar.zst")
+	if err = compress(filepath.Join(dir, "root.tar"), packed); err == nil {
+		err = os.Rename(packed, file)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	return file
+}
+
+func compress(from, to string) error {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.Create(to)
+	if err != nil {
+		return err
+	}
+	z, err := zstd.NewWriter(out)
+	if err == nil {
+		_, err = io.Copy(z, in)
+		err = errors.Join(err, z.Close())
+	}
+	return errors.Join(err, out.Close())
 }
 
 func withConfig(t *testing.T, image v1.Image, config v1.Config) *v1.ConfigFile {
