@@ -96,6 +96,7 @@ func (p *terminalPair) modes() unix.Termios {
 // TestProgressOnATerminal: a deployment redraws its progress on a terminal, but not on a dumb terminal or in a pipe.
 func TestProgressOnATerminal(t *testing.T) {
 	c := newCLI(t)
+	c.servePages()
 	dir := c.app("hello", "slow")
 	tty := newTerminal(t, 24, 80)
 	c.agent.hold(true)
@@ -134,6 +135,7 @@ func TestProgressOnATerminal(t *testing.T) {
 // still shows progress.
 func TestTablesOnATerminal(t *testing.T) {
 	c := newCLI(t)
+	c.servePages()
 	env := c.env
 	shown := func(variable, last string, args ...string) string {
 		tty := newTerminal(t, 0, 0)

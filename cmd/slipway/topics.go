@@ -12,7 +12,7 @@ var topics = []struct{ title, commands string }{
 		"start test validate workflows"},
 	{"Your app:", "apps balancers cp domains env exec logs metrics network open proxy ps resources restart run " +
 		"scale services jobs timers top volumes"},
-	{"Find out why:", "alerts capacity events explain recommend risks status what-if why why-not"},
+	{"Find out why:", "alerts capacity events explain recommend risks status visit what-if why why-not"},
 	{"The rack:", "addresses aws certs drains images nodes pools rack registries logins teams tokens"},
 	{"This machine:", "completion console context help login logout switch version whoami"},
 }

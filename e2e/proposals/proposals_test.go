@@ -54,7 +54,8 @@ func TestProposals(t *testing.T) {
 
 // line matches what an app needs or answers: "ENV NAME=VALUE", or "GET PATH TEXT", where the text can be a status.
 // "SET NAME=VALUE" between two requests deploys a new release, so that only what is in volumes and databases stays.
-var line = regexp.MustCompile(`(?m)^(ENV|GET|SET) (\S+) ?(.*)$`)
+// "VISIT PATH TEXT" is a page that is broken on purpose, and what slipway visit says of it.
+var line = regexp.MustCompile(`(?m)^(ENV|GET|SET|VISIT) (\S+) ?(.*)$`)
 
 // generator matches a command that writes an app, before the files of the archive are added.
 var generator = regexp.MustCompile(`(?m)^RUN (.*)$`)
@@ -111,6 +112,10 @@ func try(r *rig.Test, name string, app *txtar.Archive) {
 		switch l[1] {
 		case "SET":
 			r.Must("env", "set", l[2], "--promote", "-a", name)
+		case "VISIT":
+			if out, code := r.Slipway("visit", l[2], "-a", name); code != 1 || !strings.Contains(out, l[3]) {
+				r.T.Errorf("the visit of %s ends with %d, without %q:\n%s", l[2], code, l[3], out)
+			}
 		case "GET":
 			asked++
 			if status, text := get(r, name, l[2]); !strings.Contains(text, l[3]) && status != l[3] {
@@ -120,6 +125,9 @@ func try(r *rig.Test, name string, app *txtar.Archive) {
 	}
 	if asked == 0 {
 		r.T.Errorf("testdata/%s.txtar has no line with GET", name)
+	}
+	if status, _ := get(r, name, "/"); status == "200" {
+		r.T.Log(r.Must("visit", "-a", name))
 	}
 	stops(r, name)
 }

@@ -54,6 +54,7 @@ func (s CLI) WatchDeployment(ctx context.Context, rack *client.Client, app api.A
 		err = s.printWithError(ctx, last.Deployment, refused)
 	default:
 		err = s.Print(last.Deployment, func() error { return s.printURLs(last) })
+		s.visitFirst(ctx, last)
 	}
 	return cmp.Or(err, refused)
 }

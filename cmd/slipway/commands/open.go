@@ -24,50 +24,67 @@ func (s CLI) openCommand() *cobra.Command {
 			"need not name the service if only one has a URL, or if it is called web.",
 		Example: "  slipway open\n  slipway open admin /login\n  slipway open --print", Args: shell.Between(0, 2),
 		Run: func(ctx context.Context, args []string) error {
-			service, path := shell.First(args), ""
-			if last := len(args) - 1; last >= 0 && strings.HasPrefix(args[last], "/") {
-				service, path = shell.First(args[:last]), args[last]
-			} else if last == 1 {
-				return shell.Usage("the path %.80q does not begin with /", args[1])
-			}
-			return s.open(ctx, api.ServiceName(service), path, printOnly || s.JSON)
+			return s.open(ctx, args, printOnly || s.JSON)
 		},
 	})
 	c.Flags().BoolVar(&printOnly, "print", false, "only print the URL")
 	return c
 }
 
-func (s CLI) open(ctx context.Context, name api.ServiceName, path string, printOnly bool) error {
-	rack, app, err := s.Open(ctx)
+func (s CLI) open(ctx context.Context, args []string, printOnly bool) error {
+	service, page, err := s.pageOf(ctx, "open", args)
 	if err != nil {
 		return err
 	}
-	services, err := rack.Services(ctx, app)
-	if err != nil {
-		return err
-	}
-	service, err := serviceToOpen(services, app, name)
-	if err != nil {
-		return err
-	}
-	address := service.URL
-	if path != "" {
-		address = strings.TrimSuffix(address, "/") + path
-	}
-	at, err := url.Parse(address)
-	if err != nil || at.Scheme != "http" && at.Scheme != "https" { // the system would also start a program by its URL
-		return shell.Usage("%.200q is not the URL of a web page", address)
-	}
-	address = at.String()
-	doc := map[string]string{"service": string(service.Name), "url": address}
+	address := page.String()
+	doc := map[string]string{"service": string(service), "url": address}
 	if err := s.Print(doc, func() error { return s.Println(shell.OneLine(address)) }); err != nil || printOnly {
 		return err
 	}
 	return s.browse(ctx, address)
 }
 
+// pageOf returns the page that the arguments [SERVICE] [/PATH] of a command name.
+func (s CLI) pageOf(ctx context.Context, command string, args []string) (api.ServiceName, *url.URL, error) {
+	name, path := shell.First(args), ""
+	if last := len(args) - 1; last >= 0 && strings.HasPrefix(args[last], "/") {
+		name, path = shell.First(args[:last]), args[last]
+	} else if last == 1 {
+		return "", nil, shell.Usage("the path %.80q does not begin with /", args[1])
+	}
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return "", nil, err
+	}
+	services, err := rack.Services(ctx, app)
+	if err != nil {
+		return "", nil, err
+	}
+	service, err := serviceToOpen(services, app, api.ServiceName(name), command)
+	if err != nil {
+		return "", nil, err
+	}
+	page, err := pageAt(service, path)
+	return service.Name, page, err
+}
+
+// pageAt returns the URL of a service, with a path unless that is "".
+func pageAt(service api.ServiceInfo, path string) (*url.URL, error) {
+	address := service.URL
+	if path != "" {
+		address = strings.TrimSuffix(address, "/") + path
+	}
+	at, err := url.Parse(address)
+	if err != nil || at.Scheme != "http" && at.Scheme != "https" { // the system would also start a program by its URL
+		return nil, shell.Usage("%.200q is not the URL of a web page", address)
+	}
+	return at, nil
+}
+
 // serviceToOpen returns the service with a name. Without a name, it returns the only one with a URL, or web.
-func serviceToOpen(all []api.ServiceInfo, app api.AppName, name api.ServiceName) (none api.ServiceInfo, err error) {
+func serviceToOpen(
+	all []api.ServiceInfo, app api.AppName, name api.ServiceName, command string,
+) (none api.ServiceInfo, err error) {
 	var names, public []string
 	for _, v := range all {
 		if names = append(names, string(v.Name)); v.URL != "" {
@@ -84,8 +101,8 @@ func serviceToOpen(all []api.ServiceInfo, app api.AppName, name api.ServiceName)
 	case slices.Contains(public, "web"):
 		name = "web"
 	default:
-		return none, shell.Usage("several services have a URL: %s; name one: slipway open %s",
-			strings.Join(public, ", "), public[0])
+		return none, shell.Usage("several services have a URL: %s; name one: slipway %s %s",
+			strings.Join(public, ", "), command, public[0])
 	}
 	i := slices.Index(names, string(name))
 	if i < 0 {
