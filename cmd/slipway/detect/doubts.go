@@ -20,6 +20,7 @@ func (l *detector) doubt(format string, args ...any) {
 func (l *detector) checkSource() {
 	l.checkLocalhost()
 	l.checkOldHome()
+	l.checkSiteAddress()
 	l.checkSamples()
 	l.checkRegistries()
 	if l.pages {
@@ -33,6 +34,7 @@ func (l *detector) checkSource() {
 	l.checkSessions()
 	l.checkSecrets()
 	l.checkOrigins()
+	l.checkSubdomains()
 	l.checkCookieDomain()
 	if name := l.inSource(`AddRedirectToWww|(?m)^PREPEND_WWW = True`); name != "" {
 		l.doubt("%s can send visitors to www. before the host: turn that off, or give the app such a domain", name)
@@ -301,21 +303,5 @@ func (l *detector) checkPrograms() {
 	name := l.inSource(starts)
 	if program := find(starts, l.code(name)); l.own == nil && !strings.Contains(l.Dockerfile, program) {
 		l.check("%s needs a program for %s, which the image does not have: install it in the Dockerfile", name, program)
-	}
-}
-
-// checkOldHome names a source that has the address of its authors' own deployment: it is the other choice beside
-// localhost, or is called at another platform. A new deployment would send its users and their data there.
-func (l *detector) checkOldHome() {
-	const (
-		near   = `["'\x60]http://(?:` + local + `)[^\s"'\x60]*["'\x60]`
-		far    = `["'\x60](https://[\w.-]+)[\w/]*["'\x60]`
-		hosted = `(?i:(?:base|api|server|backend|callback|redirect)_?ur[li]["']? *[:=]|(?:fetch|axios\.\w+|\bio)\()\s*` +
-			`["'\x60](https?://[\w-]+\.(?:herokuapp\.com|onrender\.com|vercel\.app|fly\.dev|up\.railway\.app))`
-		home = `\?\s*` + near + `\s*:\s*` + far + `|\?\s*` + far + `\s*:\s*` + near + `|` + hosted
-	)
-	if name := l.inSource(home); name != "" {
-		l.doubt("%s has the fixed address %s: if that is another deployment of this app, change it", name,
-			find(home, l.code(name)))
 	}
 }

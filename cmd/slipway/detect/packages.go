@@ -202,7 +202,10 @@ func (l *detector) nodeVersion(packages ...packageJSON) int {
 		return l.atLeast(number(asked), from, packages[0])
 	}
 	version, from := nodeDefault, "no engines.node, .nvmrc or .node-version with a number"
-	if tried, by := l.tried("node"); number(tried) >= 14 {
+	// Without a lock file, the app gets the packages of today. One of them may ask for a newer Node than it ever ran on.
+	strict := l.installerOf(packages[0]).lock == "" && l.Left.IsZero() &&
+		matches(`(?m)^engine-strict *= *true`, l.read(".npmrc"))
+	if tried, by := l.tried("node"); number(tried) >= 14 && !strict {
 		version, from = number(tried), by
 	}
 	for _, p := range packages {

@@ -461,12 +461,25 @@ func (l *detector) work(name, command, from string) {
 
 // migrate sets the command that runs before each deployment, unless the app has one, or migrates when it starts.
 func (l *detector) migrate(command, from string) {
-	if l.migrates() || l.own != nil && strings.Contains(l.own.start, "activate") { // its programs are not on the PATH
-		return
+	switch {
+	case l.own != nil && strings.Contains(l.own.start, "activate"): // its programs are not on the PATH
+	case !l.migrates():
+		l.web.Release = l.inOwnImage(command)
+		l.decide(l.web.Release+" before each deployment", from)
+	case matches(`db:(?:prepare|migrate)$|manage\.py migrate`, command): // these do no harm if they run twice
+		l.migrateFirst(l.inOwnImage(command))
 	}
-	command = l.inOwnImage(command)
-	l.web.Release = command
-	l.decide(command+" before each deployment", from)
+}
+
+// migrateFirst puts a migration before the release commands of other platforms that seem to have none. On a rack, they
+// would meet a database without tables.
+func (l *detector) migrateFirst(command string) {
+	for _, e := range l.platforms {
+		scripts := findAll(`(?:^|\s)(?:\./)?([\w/.-]+)`, e.release)
+		if e.release != "" && !matches(migrations, e.release+l.code(scripts...)) {
+			e.release = command + " && " + e.release
+		}
+	}
 }
 
 // migrations matches a command that changes the tables of a database.

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"slipway/api"
 )
 
 const rustPort = 8080
@@ -22,6 +24,10 @@ type rust struct {
 var rustServers = strings.Fields("axum actix-web rocket warp poem salvo tide hyper tiny_http ntex rouille")
 
 func openRust(l *detector) (stack, error) {
+	if l.has("cargo-generate.toml") && matches(`\{[{%]`, l.read("Cargo.toml")) {
+		return nil, api.Errorf(api.CodeInvalid,
+			"Cargo.toml is a template; make a project of it with cargo generate, and run slipway init there")
+	}
 	root, err := l.parse("Cargo.toml")
 	if err != nil {
 		return nil, err

@@ -212,6 +212,9 @@ func (l *detector) readLists(file, text string) {
 			u.preset = matches(`\bdefault[(:]\s*\d`, entry)
 			u.optional, u.fallback = optional, cmp.Or(u.fallback, find(`default[(:]\s*["'](https://[^"']+)`, entry))
 		}
+		for _, name := range findAll(`(?m)^\s*([A-Z][A-Z0-9_]+): *\{\s*type:[^{}]*\bdefault: *\d`, text) { // JSON Schema
+			note(name, false).preset = true
+		}
 	}
 	if matches(`(?:^|/)application[\w-]*\.(?:properties|ya?ml)$`, file) {
 		for _, found := range compiled(`\$\{([A-Z][A-Z0-9_]+)(:[^}]*)?\}`).FindAllStringSubmatch(text, -1) {
