@@ -10,7 +10,7 @@ import (
 const AttributeFormat = "agent.format"
 
 // AgentFormat is the AttributeFormat of this program.
-const AgentFormat = 12
+const AgentFormat = 13
 
 // Needs returns the format that an agent must understand to run the service as its manifest says; 0 if each agent can.
 // An older agent would ignore what it does not know, and run a process as another user or with another command.

@@ -24,6 +24,7 @@ func Releases() []Release {
 	return []Release{
 		{"0.1.0", "2b630054a849d9e5f937b20f999700b565f68eff"},
 		{"0.2.0", "e7a829ae3d735893ed0a3b7706f3203dcf7b57e1"},
+		{"0.3.0", "411e301b3ef46a520795fe7df526c976a077f63d"},
 	}
 }
 

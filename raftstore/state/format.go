@@ -17,7 +17,7 @@ const (
 	// FormatOldest is the oldest format that this program reads. FormatNewest, the newest one, is in format_now.go.
 	FormatOldest = 1
 	// formatPresent is the format of this version. New racks start with it.
-	formatPresent = 12
+	formatPresent = 13
 )
 
 // Each of these is the first format with what its comment says.
