@@ -1,0 +1,96 @@
+package need
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// InstallVariable is set while make runs the tests. It allows them to install and download what they lack.
+const InstallVariable = "SLIPWAY_INSTALL"
+
+// Missing ends a test for which the machine lacks something. The text names that, and says how to get it.
+func Missing(t testing.TB, format string, args ...any) {
+	t.Helper()
+	what := Lacks + fmt.Sprintf(format, args...)
+	if os.Getenv("CI") != "" {
+		t.Fatal(what)
+	}
+	t.Skip(what)
+}
+
+// Root is for a test that mounts, makes namespaces, or gives files to others.
+func Root(t testing.TB) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		Missing(t, "root: run it with sudo")
+	}
+}
+
+// Containers is for what starts a node. A test says Rack instead, but for the one rack of make test.
+func Containers(t testing.TB) {
+	t.Helper()
+	Root(t)
+	Program(t, "containerd", "runc", "nft", "ip", "busybox", "tini-static", "curl", "jq")
+}
+
+// Program is for programs of Debian's packages, by name or path. scripts/install.sh knows which package has each.
+func Program(t testing.TB, programs ...string) {
+	t.Helper()
+	missing := absent(programs)
+	if len(missing) == 0 {
+		return
+	}
+	names := strings.Join(missing, " ")
+	if os.Getenv(InstallVariable) == "" {
+		Missing(t, "%s: as root, run scripts/install.sh %s", names, names)
+	}
+	if out, err := exec.Command(script(t, "install.sh"), missing...).CombinedOutput(); err != nil {
+		Missing(t, "%s: %s", names, lastLines(out))
+	}
+	if still := absent(missing); len(still) > 0 {
+		Missing(t, "%s in PATH, but it is not there after scripts/install.sh", strings.Join(still, " "))
+	}
+}
+
+// absent returns the programs that this machine lacks.
+func absent(programs []string) (missing []string) {
+	for _, name := range programs {
+		if !found(name) && !found("/usr/sbin/"+name) {
+			missing = append(missing, name)
+		}
+	}
+	return missing
+}
+
+func found(program string) bool {
+	_, err := exec.LookPath(program)
+	return err == nil
+}
+
+// lastLines returns the end of what a program has printed, on one line.
+func lastLines(out []byte) string {
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	return strings.Join(lines[max(0, len(lines)-3):], "; ")
+}
+
+func script(t testing.TB, name string) string { return filepath.Join(Repository(t), "scripts", name) }
+
+// Repository returns the directory with go.mod.
+func Repository(t testing.TB) string {
+	t.Helper()
+	for dir := started; ; dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+		if dir == filepath.Dir(dir) {
+			t.Fatalf("%q is not within the repository; run the test in the directory of its package", started)
+		}
+	}
+}
+
+// started is the directory of the package. Tests may leave it.
+var started, _ = os.Getwd()
