@@ -57,6 +57,19 @@ type LogLine struct {
 	Seq uint64 `json:"seq,omitempty"`
 	// Near is set for lines that do not match the filter, but stand near one that does.
 	Near bool `json:"near,omitempty"`
+	// Bytes replaces Text in the answer to LogQuery.Exact: a piece of the output as it was written, with its newline if
+	// it had one.
+	Bytes []byte `json:"bytes,omitempty"`
+	// End marks a system line without text that follows the last output of a process, in the answer to LogQuery.Exact.
+	End bool `json:"end,omitempty"`
+}
+
+// Output returns what the process has written. Without Bytes, that is only right for a whole line of UTF-8.
+func (l *LogLine) Output() []byte {
+	if l.Bytes != nil {
+		return l.Bytes
+	}
+	return []byte(l.Text + "\n")
 }
 
 // Log returns the name of the log that contains the line: the output of its process, or the messages of the rack about
@@ -117,6 +130,8 @@ type LogQuery struct {
 	Near int `json:"near,omitempty"`
 	// Last limits the lines that match to this many of each log, the newest. 0 means all.
 	Last int `json:"last,omitempty"`
+	// Exact asks for LogLine.Bytes and LogLine.End. It has no effect with Filter, or on machines before version 0.4.
+	Exact bool `json:"exact,omitempty"`
 	// Kept asks for a LogsKept instead of lines.
 	Kept bool `json:"kept,omitempty"`
 	// After maps the name of a log to the last line that the reader already has.

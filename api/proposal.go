@@ -116,6 +116,8 @@ const (
 	GateApproval = "approval"
 	GateFreeze   = "freeze"
 	GateBackup   = "backup"
+	// GateRack is closed while the rack tries a step again that has failed, for example on a full disk.
+	GateRack = "rack"
 )
 
 // Closed reports whether the proposal has a gate with a name, and waits for it.
