@@ -1,0 +1,5 @@
+module go.opentelemetry.io/contrib/exporters/autoexport
+
+go 1.26
+
+require go.opentelemetry.io/otel/sdk v1.46.0

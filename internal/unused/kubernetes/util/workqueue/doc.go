@@ -1,0 +1,2 @@
+// Package workqueue is empty. The tests of PromQL import it, so "go mod tidy" must find it.
+package workqueue
