@@ -301,3 +301,50 @@ func TestAnAutomaticPipelineWaitsForAHealthyBuild(t *testing.T) {
 		r.fails(api.CodeDenied, "has a part in")(ann.Approve(r.ctx, "production", p.ID))
 	})
 }
+
+// TestARefusedProposalFailsAlone: a quota or a limit ends what it refuses, with the reason.
+func TestARefusedProposalFailsAlone(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		member := r.team("small", api.Quota{Memory: new(100 * api.MiB)})
+		defer member.Close()
+		succeeded(r, member.deploy("production", sized(1, "")))
+		agent := r.person("agent", api.RoleProposer)
+		scale := func(by *client.Client, count int) api.Proposal {
+			t.Helper()
+			p, err := by.Propose(r.ctx, "production", api.ProposedChange{Kind: api.ProposeScale, Service: "web", Count: &count})
+			r.must(nil, err)
+			return p
+		}
+		const quota = "the quota of team small for memory is 100 MiB"
+		p := scale(agent, 10)
+		r.mentions("the what-if", p.WhatIf.Quota, quota)
+		if p.WhatIf.Fits {
+			t.Error("the what-if says that it fits")
+		}
+		r.must(r.Approve(r.ctx, "production", p.ID))
+		r.mentions("the cause", r.proposal(api.ProposalFailed).Cause, quota)
+
+		p, err := agent.Propose(r.ctx, "production",
+			api.ProposedChange{Kind: api.ProposeVariables, Set: map[string]string{"VERSION": "two"}})
+		r.must(nil, err)
+		if !p.WhatIf.Fits {
+			t.Errorf("a change that needs no room: %+v", p.WhatIf)
+		}
+		r.must(r.Approve(r.ctx, "production", p.ID))
+		succeeded(r, r.end("production", r.proposal(api.ProposalDone).Deployment))
+
+		// The proposal of a build is one too many for its author.
+		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{Approval: true}))
+		for range 10 {
+			scale(member.Client, 1)
+		}
+		b, err := member.CreateBuild(r.ctx, "production", client.Build{Manifest: sized(1, "    command: serve 2\n"),
+			Options: api.BuildOptions{Promote: true}})
+		r.must(nil, err)
+		r.await("the end of the build", time.Minute, func() bool {
+			b, _ = r.Build(r.ctx, "production", string(b.ID))
+			return b.Status == api.BuildFailed
+		})
+		r.mentions("the failure", b.Failure, "10 proposals of small wait")
+	})
+}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"slipway/api"
 	"slipway/manifest"
-	"slipway/raftstore"
 	"slipway/raftstore/state"
 )
 
@@ -136,13 +136,14 @@ func (s *Server) finishBuild(ctx context.Context, b *api.Build, images map[api.S
 		state.EndBuild{Build: b.ID, Images: images, Failure: clipped(err.Error())})
 }
 
-// isTemporary reports whether an error is temporary: it is about the state of the rack, not about the build.
+// isTemporary reports whether another attempt may succeed without any change of what was asked for. A quota or a limit
+// is a refusal, which its user must hear.
 func isTemporary(err error) bool {
 	switch api.CodeOf(err) {
 	case api.CodeUnavailable, api.CodeNotLeader:
 		return true
 	case api.CodeExhausted: // a full disk may have room later
-		return !raftstore.TooLarge(err)
+		return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 	}
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }

@@ -216,7 +216,7 @@ func (s *Server) proposalInfo(ctx context.Context, v *state.View, stored *state.
 		if why := v.Stale(stored, now); why != "" { // the leader is about to record that
 			p.Status, p.Cause = api.ProposalStale, why
 		} else {
-			p.Gates = v.Gates(stored, now)
+			p.Gates = append(v.Gates(stored, now), s.rackGate(stored, !p.Private || s.cfg.Callers.CanExec(ctx))...)
 		}
 	}
 	if p.WhatIf != nil {
@@ -276,5 +276,6 @@ func (s *Server) RejectProposal(ctx context.Context, r *pb.ObjectRequest) (*pb.D
 		state.EndProposal{Proposal: p.Key(), Status: api.ProposalRejected, Cause: cause}); err != nil {
 		return nil, pb.Error(err)
 	}
+	s.stalled.Delete(p.Key())
 	return document(s.shownProposal(ctx, p.App, p.ID))
 }

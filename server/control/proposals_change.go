@@ -172,7 +172,8 @@ func (s *Server) describe(ctx context.Context, v *state.View, a *api.App, p *sta
 		if _, err := s.planScale(v, a, p); err != nil {
 			return err
 		}
-		p.WhatIf = s.whatIf(v, api.Change{Scale: map[api.ServiceKey]int{{App: a.Name, Service: c.Service}: *c.Count}})
+		change := api.Change{Scale: map[api.ServiceKey]int{{App: a.Name, Service: c.Service}: *c.Count}}
+		p.WhatIf = s.whatIf(v, change, quotaFor(v, a.Name, change))
 	case api.ProposeRestart:
 		p.Summary = "restart " + cmp.Or(string(c.Service), "all services")
 	case api.ProposeRestore:
@@ -297,15 +298,29 @@ func (s *Server) describeServices(v *state.View, a *api.App, p *state.Proposal, 
 			specs[i].Scale = service.Scaled(specs[i].Scale)
 		}
 	}
-	p.Diff.Services, p.WhatIf = diffServices(before, r.Services), s.whatIf(v, api.Change{App: a.Name, Deploy: specs})
+	p.Diff.Services = diffServices(before, r.Services)
+	p.WhatIf = s.whatIf(v, api.Change{App: a.Name, Deploy: specs}, quotaForRelease(v, p, r))
 }
 
-// whatIf returns the effects of a change; nil if the scheduler cannot tell them.
-func (s *Server) whatIf(v *state.View, c api.Change) *api.WhatIf {
+// quotaForRelease says why the team of an app would refuse the release of a proposal; "" if it would not.
+func quotaForRelease(v *state.View, p *state.Proposal, r *api.Release) string {
+	var repeats api.ReleaseID
+	if p.Change.Kind == api.ProposeRollback {
+		repeats = p.Change.Release
+	}
+	if err := v.CheckRollback(r, repeats); err != nil {
+		return err.Message
+	}
+	return ""
+}
+
+// whatIf returns the effects of a change; nil if the scheduler cannot tell them. quota is why its team would refuse it.
+func (s *Server) whatIf(v *state.View, c api.Change, quota string) *api.WhatIf {
 	w, err := s.cfg.Scheduler.WhatIf(v, c, s.cfg.Now(), api.NewIDs(s.cfg.Rand()))
 	if err != nil {
 		return nil
 	}
+	w.Quota, w.Fits = quota, w.Fits && quota == ""
 	for i := range w.Services {
 		w.Services[i].Nodes = nil // one for each copy
 	}

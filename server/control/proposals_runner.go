@@ -23,23 +23,21 @@ type gateWork func(ctx context.Context) error
 
 // RunProposals takes proposals through their gates, and makes those of automatic pipelines, until ctx ends. Only the
 // leader runs it. All its progress is in the state, so it goes on where an earlier leader was. Apps do not wait for one
-// another.
+// another, and no proposal waits for one whose step fails.
 func (s *Server) RunProposals(ctx context.Context) error {
 	var busy sync.Map
 	var working sync.WaitGroup
+	defer s.stalled.Clear()
 	defer working.Wait()
 	for v := s.cfg.Store.View(); ctx.Err() == nil; v = s.cfg.Store.View() {
 		due, waits := s.dueWork(v)
-		for app, work := range due {
+		for app, steps := range due {
 			if _, taken := busy.LoadOrStore(app, true); taken {
 				continue
 			}
 			working.Go(func() {
 				defer busy.Delete(app)
-				if err := work(ctx); err != nil && ctx.Err() == nil {
-					s.cfg.Log.Warn("proposal not advanced", "app", app, "err", err)
-					rest(ctx, finishAgain)
-				}
+				s.takeStep(ctx, app, steps)
 			})
 		}
 		if !waits {
@@ -57,6 +55,18 @@ func (s *Server) RunProposals(ctx context.Context) error {
 	return nil
 }
 
+// takeStep takes the first of the steps of an app that succeeds. That one may outdate the others.
+func (s *Server) takeStep(ctx context.Context, app api.AppName, steps []gateWork) {
+	for _, step := range steps {
+		err := step(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		s.cfg.Log.Warn("proposal not advanced", "app", app, "err", err)
+	}
+	rest(ctx, finishAgain)
+}
+
 func rest(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
@@ -64,14 +74,13 @@ func rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// dueWork returns the next step for each app that has one, and whether anything waits at all.
-func (s *Server) dueWork(v *state.View) (due map[api.AppName]gateWork, waits bool) {
+// dueWork returns the next step of each proposal that has one, by app, and whether anything waits at all.
+func (s *Server) dueWork(v *state.View) (due map[api.AppName][]gateWork, waits bool) {
+	due = map[api.AppName][]gateWork{}
 	add := func(app api.AppName, work gateWork) {
-		if waits = true; work != nil && due[app] == nil {
-			if due == nil {
-				due = map[api.AppName]gateWork{}
-			}
-			due[app] = work
+		waits = true
+		if work != nil {
+			due[app] = append(due[app], work)
 		}
 	}
 	for p := range v.ProposalsWaiting() {
@@ -96,7 +105,7 @@ func (s *Server) dueWork(v *state.View) (due map[api.AppName]gateWork, waits boo
 // nextStep returns what a proposal needs now; nil if it only waits.
 func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
 	command := func(cmd state.Command) gateWork {
-		return func(ctx context.Context) error { return s.proposeAsRack(ctx, cmd) }
+		return s.noteStall(p, func(ctx context.Context) error { return s.proposeAsRack(ctx, cmd) })
 	}
 	if why := v.Stale(p, s.cfg.Now()); why != "" {
 		return command(state.EndProposal{Proposal: p.Key(), Status: api.ProposalStale, Cause: why})
@@ -106,7 +115,7 @@ func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
 	}
 	a, _ := v.App(p.App)
 	orFail := func(step func(context.Context, *state.View, *api.App, *state.Proposal) error) gateWork {
-		return func(ctx context.Context) error { return s.failOn(ctx, p, step(ctx, v, a, p)) }
+		return s.noteStall(p, func(ctx context.Context) error { return s.failOn(ctx, p, step(ctx, v, a, p)) })
 	}
 	closed := slices.DeleteFunc(v.Gates(p, s.cfg.Now()), func(g api.Gate) bool { return g.Open })
 	test, known := v.Process(p.Test)
@@ -129,6 +138,31 @@ func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
 			Cause: fmt.Sprintf("backup %s has failed; see: slipway apps backups %s", p.Backup, a.Name)})
 	}
 	return nil
+}
+
+// noteStall makes a step remember why it has failed, until one of its proposal succeeds.
+func (s *Server) noteStall(p *state.Proposal, step gateWork) gateWork {
+	return func(ctx context.Context) error {
+		err := step(ctx)
+		if err != nil {
+			s.stalled.Store(p.Key(), clipped(err.Error()))
+		} else {
+			s.stalled.Delete(p.Key())
+		}
+		return err
+	}
+}
+
+// rackGate returns a closed gate if the last step of a proposal has failed. The cause may have values of variables.
+func (s *Server) rackGate(p *state.Proposal, withCause bool) []api.Gate {
+	cause, stalled := s.stalled.Load(p.Key())
+	if !stalled {
+		return nil
+	}
+	if !withCause {
+		cause = "a deployer can see the cause"
+	}
+	return []api.Gate{{Name: api.GateRack, Text: fmt.Sprint("the rack cannot go on, and tries again: ", cause)}}
 }
 
 // backingUp reports whether a backup of some data of an app is in progress, beside which no other can begin.

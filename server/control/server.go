@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -28,6 +29,8 @@ type Server struct {
 	troubleWatch troubleWatch
 	issuers      *logins.Issuers
 	refusals     logins.Refusals
+	// stalled has why the last step of a proposal has failed, by its state.ProposalKey.
+	stalled sync.Map
 }
 
 // New returns a Server.

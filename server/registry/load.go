@@ -157,7 +157,7 @@ func (l *loader) readIndex(r io.Reader) error {
 // store stores a file as a blob.
 func (l *loader) store(ctx context.Context, name string, r io.Reader) error {
 	if l.full() {
-		return api.Errorf(api.CodeExhausted, "%s", l.fullText())
+		return l.fullError()
 	}
 	w, err := l.repository.Blobs(ctx).Create(ctx)
 	if err != nil {
@@ -171,7 +171,7 @@ func (l *loader) store(ctx context.Context, name string, r io.Reader) error {
 	mediaType := layerType(head) // before the copy, which reuses the buffer of head
 	size, err := io.Copy(io.MultiWriter(w, sum.Hash()), in)
 	if errors.Is(err, syscall.ENOSPC) {
-		return api.Errorf(api.CodeExhausted, "%s", l.fullText())
+		return l.fullError()
 	}
 	if err != nil {
 		return fmt.Errorf("store: %w", err)

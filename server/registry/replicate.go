@@ -115,7 +115,7 @@ func (r *Registry) putManifest(
 	}
 	defer r.gate.Leave()
 	if r.full() {
-		return api.Errorf(api.CodeExhausted, "%s", r.fullText())
+		return r.fullError()
 	}
 	repository, err := r.repository(ctx, repo)
 	if err != nil {

@@ -151,6 +151,10 @@ func (r *Registry) fullText() string {
 		r.config.FreeMin)
 }
 
+func (r *Registry) fullError() error {
+	return &api.Error{Code: api.CodeExhausted, Message: r.fullText(), Err: syscall.ENOSPC}
+}
+
 // fullWriter replaces the response to a write by 507 with an explanation if the disk is full: when an upload starts,
 // and instead of any 5xx. distribution checks authorisation before it sends 202 or 5xx, so unauthorised clients do not
 // see the explanation.

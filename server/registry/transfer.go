@@ -152,7 +152,7 @@ func (f *transfer) adopt(ctx context.Context, file *os.File) error {
 // Reset implements Sink. It starts a new part.
 func (f *transfer) Reset(size int64) error {
 	if f.full() {
-		return api.Errorf(api.CodeExhausted, "%s", f.fullText())
+		return f.fullError()
 	}
 	file, err := os.CreateTemp(filepath.Join(f.config.Root, fetchDir), f.hex[:12]+"-")
 	if err != nil {
@@ -166,7 +166,7 @@ func (f *transfer) Reset(size int64) error {
 func (f *transfer) Write(p []byte) (int, error) {
 	last := f.parts[len(f.parts)-1] // only this goroutine appends
 	if last.have/int64(checkEvery) != (last.have+int64(len(p)))/int64(checkEvery) && f.full() {
-		return 0, api.Errorf(api.CodeExhausted, "%s", f.fullText())
+		return 0, f.fullError()
 	}
 	n, err := last.file.Write(p)
 	f.change(func() { last.have += int64(n) })
