@@ -97,3 +97,26 @@ func TestAPreviewExpires(t *testing.T) {
 		f.awaitComment(1, "https://web.shop-pr-1.rack.test")
 	})
 }
+
+// TestAPreviewMountsNoNFSServer: its services and its seed command share a volume instead.
+func TestAPreviewMountsNoNFSServer(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		f := r.newForge()
+		defer f.stop()
+		f.connect(api.GitSettings{})
+		r.must(nil, r.EnablePreviews(r.ctx, "shop", api.PreviewSettings{Seed: "seed good"},
+			map[string]string{"VERSION": "good"}, nil))
+		const nfs = "    volumeOptions:\n      - nfs: {server: files.invalid, path: /exports/shop, mountPath: /data}\n"
+		for _, more := range []string{"", "    command: serve 2\n"} {
+			f.becomes(f.propose(1, 1, manifest(1, nfs+more)+"  worker:\n    image: other\n"+nfs), api.RunLive, "success")
+		}
+		volumes, err := r.VolumeRecords(r.ctx, "shop-pr-1")
+		if err != nil || len(volumes) != 1 {
+			t.Errorf("the volumes are %+v, %v", volumes, err)
+		}
+		release, err := r.Release(r.ctx, "shop-pr-1", "")
+		if err != nil || strings.Contains(strings.Join(release.Notes, "\n"), "volumeOptions") {
+			t.Errorf("the notes are %q, %v", release.Notes, err)
+		}
+	})
+}

@@ -13,7 +13,7 @@ func askClone(l *call) (*form, error) {
 	app, err := l.rack.App(l, l.app())
 	return &form{
 		Title: "Clone " + string(l.app()), Label: "Clone", Back: l.at("settings"), Tab: "settings",
-		Says: "Creates an app with the same variables, scale and active release, and deploys it. Domains stay here, and its timers are suspended.",
+		Says: "Creates an app with the same variables, scale and active release, and deploys it. Domains stay here, and its timers are suspended. It uses the same NFS directories, and the same databases outside the app.",
 		Fields: []field{
 			{Name: "name", Label: "Name of the clone", Required: true, Hint: string(l.app()) + "-test"},
 			{Name: "expires", Label: "Delete the clone", Kind: "select", Options: lives},

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -148,4 +149,46 @@ func leaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
 			one.Balancers = nil
 		}
 	}
+}
+
+// cloneNotes warns of the directories of NFS servers that a clone can write to, and that its origin mounts too.
+func cloneNotes(v *state.View, r *api.Release) (notes []string) {
+	a, ok := v.App(r.App)
+	if !ok {
+		return nil
+	}
+	origin, ok := v.App(a.Origin)
+	if !ok {
+		return nil
+	}
+	active, ok := v.Release(origin.Release)
+	if !ok {
+		return nil
+	}
+	theirs := map[string]bool{}
+	for _, m := range nfsMounts(active) {
+		theirs[m.Share] = true
+	}
+	for _, m := range nfsMounts(r) {
+		if theirs[m.Share] && !m.ReadOnly {
+			delete(theirs, m.Share)
+			notes = append(notes, fmt.Sprintf("%s mounts %s, as %s does: what it writes or deletes there, it does to the "+
+				"files of %[3]s; give it another directory in its manifest", a.Name, m.Share, origin.Name))
+		}
+	}
+	return notes
+}
+
+// nfsMounts returns the directories of NFS servers in a release, without the file systems that AWS holds for its app.
+func nfsMounts(r *api.Release) (all []api.Mount) {
+	for i := range r.Services {
+		all = append(all, r.Services[i].Mounts...)
+		if own := r.Services[i].InitContainer; own != nil {
+			all = append(all, own.Mounts...)
+		}
+	}
+	return slices.DeleteFunc(all, func(m api.Mount) bool {
+		server, _, _ := strings.Cut(m.Share, ":")
+		return m.Share == "" || r.Managed[api.ResourceName(server)] != nil
+	})
 }

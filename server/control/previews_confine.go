@@ -1,6 +1,8 @@
 package control
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -27,13 +29,14 @@ func (s *Server) optionsFor(app api.AppName, o manifest.Options) manifest.Option
 }
 
 // confine removes from the services of a preview what reaches beyond it, and makes them small. Its manifest is that of
-// a pull request, and so decides none of this.
+// a pull request, and so decides none of this. testdata/preview_fields.txt lists what stays.
 func confine(preview *api.PreviewOf, services []api.ServiceSpec) {
 	for i := range services {
 		s := &services[i]
 		s.Domains, s.Redirects, s.Balancers, s.HostPorts, s.Certificate = nil, nil, nil, nil, ""
 		s.Paths = slices.DeleteFunc(slices.Clone(s.Paths), func(p api.HostPath) bool { return p.Host != "" })
 		s.Allow, s.Priority, s.Canary, s.Rehearse, s.Copies = nil, 1, nil, false, 0
+		replaceShares(s)
 		if s.Backups, s.BackupSchedule = -1, ""; s.Resource != "" {
 			s.History = -1
 			continue
@@ -50,6 +53,39 @@ func confine(preview *api.PreviewOf, services []api.ServiceSpec) {
 			s.Scale.Min, s.Scale.Idle = 0, previewIdle
 		}
 	}
+}
+
+// replaceShares gives a service an empty volume in the place of each directory of an NFS server. All services that name
+// the directory share that volume. An init container or a stateful service cannot, so such a copy gets an empty
+// directory of its own.
+func replaceShares(s *api.ServiceSpec) {
+	var ofInit []api.Mount
+	if s.InitContainer != nil {
+		own := *s.InitContainer
+		ofInit, own.Mounts = own.Mounts, nil
+		for _, m := range ofInit {
+			own.Mounts = append(own.Mounts, withoutShare(m))
+		}
+		s.InitContainer = &own
+	}
+	var mounts []api.Mount
+	for _, m := range s.Mounts {
+		empty := withoutShare(m)
+		if m.Share == "" || s.Stateful() || slices.ContainsFunc(ofInit, func(o api.Mount) bool { return o.Share == m.Share }) {
+			mounts = append(mounts, empty)
+			continue
+		}
+		s.Volumes = append(slices.Clip(s.Volumes), api.Volume{Name: empty.ID, Path: m.Path, ReadOnly: m.ReadOnly, Shared: true})
+	}
+	s.Mounts = mounts
+}
+
+// withoutShare turns a directory of an NFS server into an empty one, whose ID depends only on which it was.
+func withoutShare(m api.Mount) api.Mount {
+	if m.Share != "" {
+		m.ID, m.Share = fmt.Sprintf("nfs-%.6x", sha256.Sum256([]byte(m.Share))), ""
+	}
+	return m
 }
 
 // confineRelease removes from the release of a preview what would reach others, and refuses what endangers its node.

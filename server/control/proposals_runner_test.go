@@ -36,7 +36,7 @@ func TestAProposalThatIsTriedAgainSaysWhyAndHoldsUpNoOther(t *testing.T) {
 		disk := &fullFor{proposal: "P1"}
 		r, s := newRacingStore(t, func(cfg *control.Config) { disk.Store, cfg.Store = cfg.Store, disk })
 		r.run(api.ServiceSpec{Name: "web"}, "n1")
-		r.apply(state.EndDeployment{Deployment: "D-web", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true}})
+		r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: "D-web", Status: api.DeploySucceeded}})
 		shop, _ := r.View().App("shop")
 		for _, id := range []api.ProposalID{"P1", "P2"} {
 			p := state.Proposal{Proposal: api.Proposal{ID: id, App: "shop", Change: api.ProposedChange{Kind: api.ProposeRestart}}}

@@ -20,7 +20,8 @@ func (s *Server) releaseNotes(r *api.Release) ([]string, error) {
 		return nil, err
 	}
 	v := s.cfg.Store.View()
-	return slices.Concat(read.Notes, renameNotes(v, r), upgradeNotes(v, r), s.unkeptVolumes(r), s.riskNotes(v, r)), nil
+	return slices.Concat(read.Notes, renameNotes(v, r), upgradeNotes(v, r), cloneNotes(v, r), s.unkeptVolumes(r),
+		s.riskNotes(v, r)), nil
 }
 
 // checkLinks refuses a release with a service that uses a resource but gets no address for it, because the service

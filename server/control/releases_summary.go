@@ -102,7 +102,7 @@ func unsupportedFeatures(m *manifest.Manifest, made []api.ServiceSpec) (out []st
 		if len(wants.Files) > len(made[at].Files) {
 			without = append(without, "configs and secrets as files")
 		}
-		if len(wants.Mounts) > len(made[at].Mounts) {
+		if len(wants.Mounts)+len(wants.Volumes) > len(made[at].Mounts)+len(made[at].Volumes) { // see replaceShares
 			without = append(without, "some of its volumeOptions")
 		}
 		if len(wants.Moments) > len(made[at].Moments) {

@@ -105,11 +105,16 @@ func (o *origin) isDatabase(link string) bool {
 }
 
 // withShares puts the addresses of file systems that AWS holds for the app into the directories of a service, where
-// the manifest has the name of the resource as the server.
+// the manifest has the name of the resource as the server. A preview mounts no server, even if a release that version
+// 0.3 has made names one.
 func withShares(v *state.View, a *api.App, release api.ReleaseID, spec api.ServiceSpec) api.ServiceSpec {
 	in := func(mounts []api.Mount) []api.Mount {
 		out := slices.Clone(mounts)
 		for i, m := range out {
+			if a.Preview != nil {
+				out[i].Share = ""
+				continue
+			}
 			name, dir, _ := strings.Cut(m.Share, ":")
 			held, asked := v.Managed(a, release, api.ResourceName(name))
 			if !asked || !held.Usable() {

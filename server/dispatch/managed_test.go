@@ -141,3 +141,12 @@ func TestOnlyImportsGetThePasswordOfTheManifest(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOldReleaseOfAPreviewMountsNoServer(t *testing.T) {
+	mounts := []api.Mount{{ID: "a", Path: "/data", Share: "nfs.test:/shop"}}
+	spec := api.ServiceSpec{Name: "web", Mounts: mounts, InitContainer: &api.InitContainer{Mounts: mounts}}
+	got := withShares(state.New().View(), &api.App{Name: "shop-pr-1", Preview: &api.PreviewOf{App: "shop"}}, "R1", spec)
+	if want := (api.Mount{ID: "a", Path: "/data"}); got.Mounts[0] != want || got.InitContainer.Mounts[0] != want {
+		t.Errorf("the node mounts %+v and %+v", got.Mounts, got.InitContainer.Mounts)
+	}
+}
