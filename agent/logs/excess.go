@@ -13,6 +13,9 @@ const keepEnded = 7 * 24 * time.Hour
 // sizeDefault is how much a node keeps of an app that says nothing else.
 const sizeDefault = api.GiB
 
+// firstTaskMax is how much of that the first task of a job may take.
+const firstTaskMax = sizeDefault / 2
+
 // segment is a file with lines of one process.
 type segment struct {
 	app  api.AppName

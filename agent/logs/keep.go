@@ -61,7 +61,7 @@ func (s *Store) Keep(policies map[api.AppName]api.LogPolicy) error {
 	for _, e := range entries {
 		p, ok := s.describe(e.Name())
 		if ok && before[p.App] != policies[p.App] {
-			err = errors.Join(err, logfmt.WriteLimit(filepath.Join(s.root, e.Name(), "out"), int64(policies[p.App].Size)))
+			err = errors.Join(err, logfmt.WriteLimit(filepath.Join(s.root, e.Name(), "out"), p.limit(policies[p.App])))
 		}
 	}
 	if err != nil {

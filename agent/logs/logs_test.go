@@ -1,7 +1,9 @@
 package logs
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -269,5 +271,49 @@ func TestTheLastLinesOfAnEndedProcessAreWaitedFor(t *testing.T) {
 	s.WaitComplete(t.Context(), "pa")
 	if took := time.Since(began); took >= completeMax {
 		t.Errorf("a log that is complete was waited for %s", took)
+	}
+}
+
+// TestTheOutputOfATaskIsExact: a reader that comes late gets more than other processes keep, byte for byte, in batches
+// that fit a message, and can go on behind any of them.
+func TestTheOutputOfATaskIsExact(t *testing.T) {
+	s, err := Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := s.TaskDir(&api.Assignment{Process: "p", App: "shop", Run: &api.RunSpec{Task: &api.TaskRun{Job: "J"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, err := logfmt.NewWriter(dir, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []byte("\n\n" + strings.Repeat("\x00", logfmt.DefaultMax+4<<20) + "\r\n\xff\xfe")
+	w.Write(logfmt.Stdout, time.Now(), want) // so all segments begin at the same time
+	q := api.LogQuery{App: "shop", Job: "J", Exact: true, After: map[string]api.LogMark{}}
+	var got []byte
+	ended, enough := false, errors.New("one batch")
+	read := func(lines []api.LogLine) error {
+		before := len(got)
+		for _, l := range lines {
+			if ended = l.End; !ended {
+				got = append(got, l.Output()...)
+				q.After[l.Log()] = api.LogMark{At: l.At, Seq: l.Seq}
+			}
+		}
+		if len(got)-before > 2*batchBytesMax {
+			t.Errorf("a batch has %d bytes", len(got)-before)
+		}
+		return enough
+	}
+	for errors.Is(s.Read(t.Context(), q, read), enough) {
+		if ended {
+			t.Fatal("the output ends before its writer")
+		}
+	}
+	w.Close(true)
+	if err := s.Read(t.Context(), q, read); !ended || !bytes.Equal(got, want) {
+		t.Errorf("%d of %d bytes, ended: %t, %v", len(got), len(want), ended, err)
 	}
 }

@@ -14,9 +14,10 @@ import (
 
 // Limits and intervals of a reader.
 const (
-	batchMax  = 256 // lines in one batch
-	pollEvery = 30 * time.Millisecond
-	scanEvery = 250 * time.Millisecond // for logs of new processes
+	batchMax      = 256     // lines in one batch
+	batchBytesMax = 1 << 20 // of their texts; JSON can make six times as much of them
+	pollEvery     = 30 * time.Millisecond
+	scanEvery     = 250 * time.Millisecond // for logs of new processes
 )
 
 // Read sends the lines that match a query in batches, oldest first. With q.Follow, it continues with new lines until
@@ -85,6 +86,7 @@ func (r *reading) scan(ctx context.Context) error {
 				continue
 			}
 			src := &source{process: p, system: name == "system", reader: logfmt.NewReader(dir), search: r.pattern}
+			src.exact = r.query.Exact && r.query.Filter == "" && !src.system
 			if err := src.start(ctx, &r.query, dir); err != nil {
 				return errors.Join(err, src.reader.Close())
 			}
@@ -106,9 +108,11 @@ func (r *reading) deliver(ctx context.Context) error {
 		}
 	}
 	var batch []api.LogLine
+	size := 0
 	for len(active) > 0 && ctx.Err() == nil {
 		first := slices.MinFunc(active, func(a, b *source) int { return a.ready[0].At.Compare(b.ready[0].At) })
 		batch = append(batch, first.ready[0])
+		size += len(first.ready[0].Text) + len(first.ready[0].Bytes)
 		first.ready = first.ready[1:]
 		if err := first.advance(ctx, &r.query); err != nil {
 			return err
@@ -116,11 +120,11 @@ func (r *reading) deliver(ctx context.Context) error {
 		if len(first.ready) == 0 {
 			active = slices.DeleteFunc(active, func(s *source) bool { return s == first })
 		}
-		if len(batch) == batchMax {
+		if len(batch) == batchMax || size >= batchBytesMax {
 			if err := r.send(batch); err != nil {
 				return err
 			}
-			batch = nil
+			batch, size = nil, 0
 		}
 	}
 	if len(batch) > 0 {

@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,8 @@ type source struct {
 	reader  *logfmt.Reader
 	search  *search.Pattern
 	after   uint64        // skip lines up to this number
-	over    bool          // the rest is newer than what the query wants
+	over    bool          // the query wants no more of it
+	exact   bool          // the query wants the bytes of this log, and its end
 	ready   []api.LogLine // were read but not sent yet
 	before  []api.LogLine // the last lines that do not match, at most LogQuery.Near
 	near    int           // how many lines after the last match are still wanted
@@ -117,6 +119,10 @@ func (s *source) advance(ctx context.Context, q *api.LogQuery) error {
 		}
 		e, err := s.reader.NextFound(find, q.Near)
 		switch {
+		case errors.Is(err, io.EOF) && s.exact && s.reader.Ended():
+			s.over = true
+			s.ready = append(s.ready,
+				api.LogLine{App: s.process.App, Process: s.process.ID, Task: s.process.Task, Stream: "system", End: true})
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
@@ -155,6 +161,10 @@ func (s *source) line(e *logfmt.Entry) api.LogLine {
 		l.Text = fmt.Sprintf("%d lines are missing here", e.Missing)
 	case s.system:
 		l.Stream = "system"
+	case s.exact && e.Partial:
+		l.Text, l.Bytes = "", bytes.Clone(e.Text)
+	case s.exact:
+		l.Text, l.Bytes = "", append(bytes.Clone(e.Text), '\n')
 	}
 	return l
 }

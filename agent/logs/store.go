@@ -86,7 +86,7 @@ func (s *Store) TaskDir(a *api.Assignment) (string, error) {
 }
 
 func (s *Store) create(of process) (string, error) {
-	id, app := of.ID, of.App
+	id := of.ID
 	dir := filepath.Join(s.root, string(id))
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return "", fmt.Errorf("log of process %s: %w", id, err)
@@ -99,10 +99,19 @@ func (s *Store) create(of process) (string, error) {
 		return "", fmt.Errorf("log of process %s: %w", id, err)
 	}
 	out := filepath.Join(dir, "out")
-	if p, own := s.current()[app]; own {
-		return out, logfmt.WriteLimit(out, int64(p.Size))
+	if limit := of.limit(s.current()[of.App]); limit > 0 {
+		return out, logfmt.WriteLimit(out, limit)
 	}
 	return out, nil
+}
+
+// limit returns how much is kept of the output of a process; 0 for the default of its writer. The output of a job with
+// a single task is its result, and the reader may be slow. A node does not know how many tasks a job has.
+func (p process) limit(policy api.LogPolicy) int64 {
+	if policy.Size == 0 && p.Task != nil && *p.Task == 0 {
+		return int64(firstTaskMax)
+	}
+	return int64(policy.Size)
 }
 
 // WriteSystem adds a line to the agent's own log of a process. If the process has no log directory, the line is

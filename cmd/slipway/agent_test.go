@@ -271,6 +271,9 @@ func (a *fakeAgent) logs(s *fakeStream, open *pb.Open) {
 	if q.Job != "" {
 		if !q.Follow && len(q.After) == 0 {
 			line := api.LogLine{At: time.Now(), Process: "ptask", Task: new(0), Stream: "stdout", Text: "one two", Seq: 1}
+			if j, ok := a.store.View().Job(q.Job); ok && strings.HasPrefix(j.Key, "chatty") { // stands for a job whose first lines the node has not kept
+				line.Seq = 5
+			}
 			s.send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal([]api.LogLine{line})}})
 		}
 		s.exit(0)

@@ -52,6 +52,13 @@ func TestContainersStartAsTheManifestSays(t *testing.T) {
 	}
 	contains(t, "run", r.Must("run", "-a", "box", "own", "--", "sh", "-c", look), "through canary\n"+want)
 
+	var output strings.Builder
+	job := r.CLI(t.Context(), "jobs", "run", "-a", "box", "--image", "busybox", "--", "printf", `%100000s\n\377\376`, "x")
+	job.Stdout = &output
+	if err := job.Run(); err != nil || output.String() != strings.Repeat(" ", 99999)+"x\n\xff\xfe" {
+		t.Errorf("a job prints %d other bytes, %v", output.Len(), err)
+	}
+
 	said, code := r.Slipway("env", "set", "BROKEN=yes", "--promote", "-a", "box")
 	const why = "had not ended after 1s and was killed: the queue is gone"
 	if contains(t, "a failing check", said, "the HEALTHCHECK of its image", why); code == 0 {

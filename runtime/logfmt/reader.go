@@ -231,7 +231,8 @@ func (r *Reader) SeekTime(t time.Time) error {
 		return err
 	}
 	for i, seq := range seqs {
-		if i+1 < len(seqs) && !FirstTime(segmentPath(r.dir, seqs[i+1])).After(t) {
+		// The lines of one write have the same time, and can be in two segments.
+		if i+1 < len(seqs) && FirstTime(segmentPath(r.dir, seqs[i+1])).Before(t) {
 			continue
 		}
 		if err := r.open(seq); err != nil {

@@ -301,7 +301,7 @@ func (w *Writer) Close(end bool) {
 	}
 	w.retry = time.Time{}
 	w.flushLocked(now)
-	if end && w.file != nil {
+	if end && w.file != nil && w.dropped == 0 { // or a reader would take the log for complete
 		_ = w.writeLocked(appendRecord(nil, now.UnixNano(), ended, false))
 	}
 	if w.file != nil {

@@ -89,7 +89,7 @@ func (s *Server) sendLogs(stream sessionStream, v *state.View, q api.LogQuery) e
 func linesToOutput(to frameSender) sendLines {
 	return func(lines []api.LogLine) error {
 		for _, l := range lines {
-			text := []byte(l.Text + "\n")
+			text := l.Output()
 			f := &pb.Frame{Kind: &pb.Frame_Stdout{Stdout: text}}
 			switch l.Stream {
 			case "system":
@@ -395,7 +395,7 @@ func (t *tail) mark(b batch) {
 		t.last[b.node] = map[string]api.LogMark{}
 	}
 	for i := range b.lines {
-		if l := &b.lines[i]; l.Dropped == 0 {
+		if l := &b.lines[i]; l.Dropped == 0 && !l.End {
 			t.last[b.node][l.Log()] = api.LogMark{At: l.At, Seq: l.Seq}
 		}
 	}

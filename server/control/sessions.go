@@ -228,7 +228,7 @@ func (s *Server) attach(stream sessionStream, open *pb.Open) error {
 	}
 	// It ended before anyone was attached: its output is in its log.
 	if p.Node != "" {
-		q := api.LogQuery{App: p.App, Process: p.ID, Previous: true}
+		q := api.LogQuery{App: p.App, Process: p.ID, Previous: true, Exact: true}
 		if err := s.history(ctx, q, []api.NodeID{p.Node}, linesToOutput(stream)); err != nil {
 			return err
 		}

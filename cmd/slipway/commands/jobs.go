@@ -194,14 +194,17 @@ func (s CLI) jobsLogsCommand() *cobra.Command {
 	return c
 }
 
-// jobLogs reads the lines of a job. After a reconnect, it goes on behind the last one.
+// jobLogs reads the lines of a job. After a reconnect, it goes on behind the last one. It records that in q.After,
+// unless that is nil.
 func (s CLI) jobLogs(ctx context.Context, rack *client.Client, q api.LogQuery, see func([]api.LogLine) error) error {
-	q.After = map[string]api.LogMark{}
+	if q.After == nil {
+		q.After = map[string]api.LogMark{}
+	}
 	return s.Retry(ctx, q.Follow, func(heard func()) error {
 		return rack.Logs(ctx, q, func(lines []api.LogLine) error {
 			heard()
 			for i := range lines {
-				if l := &lines[i]; l.Seq > 0 {
+				if l := &lines[i]; l.Seq > 0 && l.Dropped == 0 {
 					q.After[l.Log()] = api.LogMark{At: l.At, Seq: l.Seq}
 				}
 			}

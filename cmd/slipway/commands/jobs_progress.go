@@ -51,24 +51,3 @@ func (p *jobProgress) clear() {
 		fmt.Fprint(p.Err, "\r\x1b[K")
 	}
 }
-
-// output prints lines as their task has written them.
-func (p *jobProgress) output(lines []api.LogLine) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, l := range lines {
-		to := p.Err
-		if l.Stream == "stdout" {
-			to = p.Out
-		} else if l.Stream == "system" && l.Process != "" {
-			continue
-		}
-		if l.Dropped > 0 {
-			fmt.Fprintf(p.Err, "(%s lost: the reader was too slow)\n", shell.Count(l.Dropped, "line"))
-		}
-		if _, err := fmt.Fprintln(to, l.Text); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -1,7 +1,9 @@
 package commands
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,7 +37,8 @@ func (s CLI) jobsRunCommand() *cobra.Command {
 			"An image or a directory gets the variables of the app, which need not have been deployed.\n" +
 			"Each task gets SLIPWAY_JOB, SLIPWAY_TASK (from 0), SLIPWAY_TASKS and SLIPWAY_TRY (from 1).\n\n" +
 			"The command shows the progress, or the output of a single task, and exits with the code of that task;\n" +
-			"with several, with 0 only if all succeeded. If you interrupt it, the job goes on.",
+			"with several, with 0 only if all succeeded. If output was lost, it warns, and does not exit with 0.\n" +
+			"If you interrupt it, the job goes on.",
 		Example: "  slipway jobs run resize BUCKET=photos\n  slipway jobs run --image alpine --tasks 100 -- sh -c 'echo $SLIPWAY_TASK'\n" +
 			"  slipway jobs run ./train --gpu 1 --memory 16GiB --detach",
 		Run: func(ctx context.Context, args []string) error {
@@ -164,8 +167,7 @@ func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, ou
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if output {
-		q := api.LogQuery{App: app, Job: id, Previous: true, Follow: true}
-		go func() { printed <- s.jobLogs(reading, rack, q, bar.output) }()
+		go func(j api.JobInfo) { printed <- s.printTaskOutput(reading, rack, j, bar) }(j)
 	} else {
 		printed <- nil
 	}
@@ -185,10 +187,13 @@ func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, ou
 		return ctx.Err()
 	} else if err != nil {
 		return err
-	} else if lost != nil {
-		fmt.Fprintf(s.Err, "some output may be missing: %s\n", shell.OneLine(lost.Error()))
 	}
-	return s.endJob(j)
+	err = s.endJob(j)
+	if lost == nil || err != nil && errors.Is(lost, errNoLog) {
+		return err
+	}
+	fmt.Fprintf(s.Err, "WARNING: the output of job %s is incomplete or altered: %s\n", id, shell.OneLine(lost.Error()))
+	return cmp.Or[error](err, &shell.ExitError{Code: shell.ExitFailure})
 }
 
 // endJob prints the result of a job, and returns it as an error unless it has succeeded.
