@@ -74,13 +74,14 @@ for script in postinst prerm postrm; do
 done
 printf '%s\n' /etc/slipway/server.env /etc/slipway/agent.env >"$root/DEBIAN/conffiles"
 (cd "$root" && find usr lib etc -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
+# containerd.io of Docker Engine has containerd and runc. It conflicts with Debian's, and provides them without a version.
 cat >"$root/DEBIAN/control" <<TXT
 Package: slipway
 Version: $version
 Architecture: $arch
 Maintainer: Slipway maintainers <maintainers@slipway.invalid>
 Installed-Size: $(find "$root" -type f -printf '%s\n' | awk '{ k += int(($1 + 1023) / 1024) } END { print k }')
-Depends: containerd (>= 1.6), runc (>= 1.1), nftables, iproute2, util-linux
+Depends: containerd (>= 1.6) | containerd.io (>= 1.6), runc (>= 1.1) | containerd.io (>= 1.6), nftables, iproute2, util-linux
 Recommends: git, tini, chrony | time-daemon
 Section: admin
 Priority: optional

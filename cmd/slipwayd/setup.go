@@ -93,7 +93,7 @@ func (s *setup) complete() error {
 func (s *setup) checkMachine() error {
 	if _, err := os.Stat(filepath.Join(s.etc, "server.env")); err != nil {
 		return api.Errorf(api.CodeNotFound,
-			"the package is not installed (%w); build and install it: make deb && apt-get install ./bin/slipway_*.deb", err)
+			"the package is not installed (%w); build and install it: make deb && apt-get install --no-remove ./bin/slipway_*.deb", err)
 	}
 	if os.Geteuid() != 0 {
 		return api.Errorf(api.CodeDenied, "this command starts services: run it as root")

@@ -88,10 +88,14 @@ version=$("$program" version) || { echo "the package does not run on $(uname -m)
 echo "@version $version"
 `}
 
-// installFunction installs the package $name, which has $version. It keeps the settings of the machine.
+// installFunction installs the package $name, which has $version. It keeps the settings of the machine, and its
+// other packages.
 const installFunction = `
 get() {
-	apt-get install -y -q -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold "$@" "$cache/$name"
+	apt-get install -y -q --no-remove -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold "$@" "$cache/$name" && return
+	others=$(apt-get --simulate install "$@" "$cache/$name" 2>/dev/null | sed -n 's/^Remv \([^ ]*\).*/\1/p' | xargs)
+	[ -z "$others" ] || echo "the package is not installed, because apt would remove $others; upgrade or remove that yourself, and try again"
+	return 1
 }
 put() {
 	case $name in

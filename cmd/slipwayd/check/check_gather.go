@@ -60,9 +60,9 @@ func gather(ctx context.Context, o *checkOptions) *facts {
 
 // installer returns the install command of the machine's package manager.
 func installer() string {
-	for _, m := range []string{"apt-get", "dnf", "yum", "zypper"} {
-		if _, err := exec.LookPath(m); err == nil {
-			return m + " install -y"
+	for _, command := range []string{"apt-get install -y --no-remove", "dnf install -y", "yum install -y", "zypper install -y"} {
+		if _, err := exec.LookPath(strings.Fields(command)[0]); err == nil {
+			return command
 		}
 	}
 	return ""
