@@ -11,4 +11,7 @@
 // The format of the log is documented in package runtime/logfmt. Signals that would end sliplog are ignored: it ends
 // at the end of its input. It imports only the standard library and runtime/logfmt, and uses about 3 MiB of memory.
 // Goroutines: one per stream.
+//
+// As the only small static program on a node, it has a second use, inside containers: "sliplog nofile SOFT HARD
+// COMMAND..." runs a command with a limit of open files. See limiterPath in runtime/containerd.
 package main

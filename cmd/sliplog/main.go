@@ -26,6 +26,11 @@ const (
 )
 
 func main() {
+	if len(os.Args) > 4 && os.Args[1] == "nofile" {
+		err := execLimited(os.Args[2], os.Args[3], os.Args[4:])
+		fmt.Fprintln(os.Stderr, "the command cannot be run:", err)
+		os.Exit(127)
+	}
 	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGPIPE)
 	if err := run(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "sliplog:", err)

@@ -46,8 +46,7 @@ func TestContainersStartAsTheManifestSays(t *testing.T) {
 
 	const look = "id -u; id -g; pwd; ulimit -n; cat /proc/sys/net/core/somaxconn"
 	const want = "33\n44\n/tmp\n100\n77\n"
-	// On a busy machine, an exec sometimes gets the hard limit as its soft one, probably from the Go runtime in runc.
-	if got := r.Must("exec", "-a", "box", "own", "--", "sh", "-c", look); strings.Replace(got, "200", "100", 1) != want {
+	if got := r.Must("exec", "-a", "box", "own", "--", "sh", "-c", look); got != want {
 		t.Errorf("exec: %q", got)
 	}
 	contains(t, "run", r.Must("run", "-a", "box", "own", "--", "sh", "-c", look), "through canary\n"+want)

@@ -78,7 +78,7 @@ func (e *Engine) execSpec(ctx context.Context, id api.ProcessID, x *runtime.Exec
 		}
 	}
 	p := spec.Process
-	p.Args, p.Terminal, p.ConsoleSize = x.Args, x.TTY, nil
+	p.Args, p.Terminal, p.ConsoleSize = limited(spec, x.Args), x.TTY, nil
 	p.Env = runtime.MergeEnv(p.Env, x.Env)
 	if x.TTY {
 		p.ConsoleSize = &specs.Box{Width: uint(x.Size.Cols), Height: uint(x.Size.Rows)}

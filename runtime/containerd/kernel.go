@@ -35,6 +35,41 @@ func withUlimits(list []api.Ulimit) oci.SpecOpts {
 	}
 }
 
+// limiterPath is where a container has sliplog, if its execs need that to get their limit of open files.
+//
+// runc sets the limits of an exec from outside, while its child is starting. The Go runtime of that child raises the
+// soft limit of open files to the hard one, and on a busy machine it comes second. So if the two differ, an exec begins
+// with a program that sets them again.
+const limiterPath = "/.slipway-limit"
+
+// fileLimit returns the limit of open files of a process, if its soft limit is below the hard one.
+func fileLimit(p *specs.Process) (specs.POSIXRlimit, bool) {
+	for _, l := range p.Rlimits {
+		if l.Type == "RLIMIT_NOFILE" {
+			return l, l.Soft < l.Hard
+		}
+	}
+	return specs.POSIXRlimit{}, false
+}
+
+// withLimiter mounts the program at limiterPath, if it is needed.
+func (e *Engine) withLimiter(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+	if _, differ := fileLimit(s.Process); differ {
+		s.Mounts = append(s.Mounts, specs.Mount{Type: "bind", Source: e.cfg.Sliplog, Destination: limiterPath,
+			Options: []string{"rbind", "rprivate", "ro"}})
+	}
+	return nil
+}
+
+// limited returns the arguments of an exec in a container, behind the limiter if the container has it.
+func limited(s *oci.Spec, args []string) []string {
+	l, differ := fileLimit(s.Process)
+	if !differ || !slices.ContainsFunc(s.Mounts, func(m specs.Mount) bool { return m.Destination == limiterPath }) {
+		return args
+	}
+	return append([]string{limiterPath, "nofile", strconv.FormatUint(l.Soft, 10), strconv.FormatUint(l.Hard, 10)}, args...)
+}
+
 // ulimitMost returns the highest limit that the engine can set. In some containers not even root can raise its own.
 func ulimitMost(name string) uint64 {
 	var own unix.Rlimit

@@ -58,7 +58,7 @@ func (e *Engine) options(s *runtime.Spec, image description) ([]oci.SpecOpts, er
 		oci.WithEnv(c.Env), oci.WithProcessArgs(c.Args...), oci.WithProcessCwd(c.WorkDir), terminal(s),
 		oci.WithCgroup("/" + e.cfg.Cgroup + "/" + string(s.ID)),
 		oci.WithCapabilities(capabilitiesOf(s)), limits(s.Limits), network(&s.Network), ownCgroups(isUnified(cgroupRoot)),
-		e.mounts(s), withUlimits(s.Ulimits), withSysctls(s.Sysctls),
+		e.mounts(s), withUlimits(s.Ulimits), e.withLimiter, withSysctls(s.Sysctls),
 	}
 	if s.NonRoot {
 		opts = append(opts, refuseRoot)

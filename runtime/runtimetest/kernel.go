@@ -50,6 +50,19 @@ func kernelSettings(l *testCase) {
 	s.Ulimits = []api.Ulimit{{Name: "core"}, {Name: "nofile", Soft: 100, Hard: 200}}
 	s.Sysctls = map[string]string{"net.core.somaxconn": "77", "kernel.msgmax": "4444"}
 	l.expectOutput("limits and settings", s, "100\n200\n0\n77\n4444\n0\n")
+	waits := l.sh("exec sleep 1000")
+	waits.Ulimits, waits.User = s.Ulimits, "33"
+	id := l.start(waits).ID
+	for range 20 { // the engine may race with the start of the process
+		out, _, code := l.exec(id, runtime.ExecSpec{Args: []string{"sh", "-c", "ulimit -Sn; ulimit -Hn; exit 3"}})
+		if out != "100\n200\n" || code != 3 {
+			l.Errorf("an exec has the limits %q, and ends with %d", out, code)
+		}
+	}
+	if _, said, code := l.exec(id, runtime.ExecSpec{Args: []string{"not-there"}}); code != 127 ||
+		!strings.Contains(said, "cannot be run") {
+		l.Errorf("a command that is not there ends with %d: %s", code, said)
+	}
 	s = l.sh("test $(ulimit -n) -gt 1024 && echo many")
 	for _, name := range api.UlimitNames() {
 		s.Ulimits = append(s.Ulimits, api.Ulimit{Name: name, Soft: api.UlimitMost, Hard: api.UlimitMost})
