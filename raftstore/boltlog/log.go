@@ -252,7 +252,7 @@ func (l *Log) append(entries []*raft.Log) error {
 	if l.cut = 0; cut == copied[0].Index {
 		l.wait()
 		return l.flush(func(b *bbolt.Bucket) error {
-			if err := deleteRange(b, cut, math.MaxUint64); err != nil {
+			if err := deleteRange(b.Cursor(), cut, math.MaxUint64); err != nil {
 				return err
 			}
 			return putAll(b, copied)
@@ -316,7 +316,7 @@ func (l *Log) DeleteRange(min, max uint64) error {
 			max--
 		}
 		l.snapshotEntry = 0
-		err = l.flush(func(b *bbolt.Bucket) error { return deleteRange(b, min, max) })
+		err = l.flush(func(b *bbolt.Bucket) error { return deleteRange(b.Cursor(), min, max) })
 	}
 	if err != nil {
 		return fmt.Errorf("delete raft log %d to %d: %w", min, max, err)
@@ -324,10 +324,15 @@ func (l *Log) DeleteRange(min, max uint64) error {
 	return nil
 }
 
+// cursor is what deleteRange needs of a bbolt.Cursor.
+type cursor interface {
+	Seek(key []byte) (found, value []byte)
+	Delete() error
+}
+
 // deleteRange removes entries. After each one it seeks the next index. Next would skip some entries, and a search from
 // min would pass all the pages that are already empty.
-func deleteRange(b *bbolt.Bucket, min, max uint64) error {
-	c := b.Cursor()
+func deleteRange(c cursor, min, max uint64) error {
 	for k, _ := c.Seek(key(min)); k != nil && number(k) <= max; k, _ = c.Seek(key(min)) {
 		min = number(k) + 1
 		if err := c.Delete(); err != nil {

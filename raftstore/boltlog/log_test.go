@@ -28,7 +28,7 @@ func entry(i uint64) *raft.Log {
 	return &raft.Log{Index: i, Term: i / 3, Type: raft.LogCommand, Data: fmt.Appendf(nil, "data %d", i), Extensions: []byte("x"), AppendedAt: time.Unix(0, int64(i))}
 }
 
-func bounds(t testing.TB, l *Log, first, last uint64) {
+func bounds(t *testing.T, l *Log, first, last uint64) {
 	t.Helper()
 	f, errF := l.FirstIndex()
 	n, errL := l.LastIndex()
@@ -84,9 +84,9 @@ func TestDeleteRange(t *testing.T) {
 	}
 }
 
-// longCut stores n entries, removes all but ten at once, and returns how long both took.
-func longCut(t testing.TB, n uint64) (storing, cutting time.Duration) {
-	l, began := open(t, filepath.Join(t.TempDir(), "raft.db")), time.Now()
+// longLog returns a log with n entries, of which the tree has all.
+func longLog(t *testing.T, n uint64) *Log {
+	l := open(t, filepath.Join(t.TempDir(), "raft.db"))
 	for i := uint64(1); i <= n; {
 		var b []*raft.Log
 		for range 1000 {
@@ -97,25 +97,50 @@ func longCut(t testing.TB, n uint64) (storing, cutting time.Duration) {
 			t.Fatal(err)
 		}
 	}
-	storing, began = time.Since(began), time.Now()
-	if err := l.DeleteRange(1, n-10); err != nil {
+	l.wait()
+	if err := l.flush(nil); err != nil {
 		t.Fatal(err)
 	}
-	cutting = time.Since(began)
-	bounds(t, l, n-9, n)
-	return storing, cutting
+	return l
 }
 
 // TestALongCut: no entry is skipped where the cut empties many pages.
-func TestALongCut(t *testing.T) { longCut(t, 20_000) }
-
-// BenchmarkLongCut: the time to remove entries must not grow with the square of their number, so it stays near the time
-// to store them.
-func BenchmarkLongCut(b *testing.B) {
-	for b.Loop() {
-		storing, cutting := longCut(b, 200_000)
-		b.ReportMetric(float64(cutting)/float64(storing), "cut/store")
+func TestALongCut(t *testing.T) {
+	const n = 20_000
+	l := longLog(t, n)
+	if err := l.DeleteRange(1, n-10); err != nil {
+		t.Fatal(err)
 	}
+	bounds(t, l, n-9, n)
+}
+
+// countingCursor counts searches, and the removed entries that they pass. The pages of those stay until the commit, and
+// a search visits each one on its way.
+type countingCursor struct {
+	*bbolt.Cursor
+	steps uint64
+}
+
+// Seek implements cursor.
+func (c *countingCursor) Seek(key []byte) (found, value []byte) {
+	found, value = c.Cursor.Seek(key)
+	c.steps += 1 + number(found) - number(key)
+	return found, value
+}
+
+// TestALongCutIsLinear: the work to remove entries does not grow with the square of their number.
+func TestALongCutIsLinear(t *testing.T) {
+	const n, cut = 5000, 4990
+	l := longLog(t, n)
+	var c countingCursor
+	err := l.flush(func(b *bbolt.Bucket) error {
+		c.Cursor = b.Cursor()
+		return deleteRange(&c, 1, cut)
+	})
+	if err != nil || c.steps < cut || c.steps > 2*cut {
+		t.Errorf("%d steps for %d entries, %v", c.steps, cut, err)
+	}
+	bounds(t, l, cut+1, n)
 }
 
 // TestACutAtTheEndIsMadeByTheNextAppend: a follower replaces entries at the end of its log if the leader has other

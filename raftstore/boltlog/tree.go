@@ -155,7 +155,7 @@ func (l *Log) AlignToSnapshot(index, term uint64) error {
 	err := l.Failed()
 	if err == nil {
 		err = l.flush(func(b *bbolt.Bucket) error {
-			if err := deleteRange(b, first, index); err != nil || index > last {
+			if err := deleteRange(b.Cursor(), first, index); err != nil || index > last {
 				return err
 			}
 			return putAll(b, []raft.Log{{Index: index, Term: term, Type: raft.LogNoop, AppendedAt: time.Unix(0, 0)}})
