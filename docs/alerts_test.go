@@ -2,7 +2,6 @@ package docs
 
 import (
 	"encoding/json"
-	"errors"
 	"maps"
 	"os"
 	"os/exec"
@@ -14,6 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.yaml.in/yaml/v3"
+
+	"slipway/e2e/need"
 )
 
 const (
@@ -215,12 +216,7 @@ type panel struct {
 
 // TestAlertsFire runs the tests of the alerts, which use made-up series.
 func TestAlertsFire(t *testing.T) {
-	const promtool = "../bin/tools/promtool"
-	if _, err := os.Stat(promtool); errors.Is(err, os.ErrNotExist) && testing.Short() {
-		t.Skip("promtool is missing; run: make install")
-	} else if err != nil {
-		t.Fatalf("%v; run: make install", err)
-	}
+	promtool := need.Script(t, "promtool.sh") + "/promtool"
 	if out, err := exec.CommandContext(t.Context(), promtool, "check", "rules", alertsFile).CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)
 	}

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // command runs a program at the root of the repository and returns what it printed.
@@ -44,16 +46,9 @@ func makeDeb(t *testing.T, version, bin, out string) string {
 	return said[strings.LastIndex(said, "\n")+1:]
 }
 
-func needs(t *testing.T, program, debian string) {
-	t.Helper()
-	if _, err := exec.LookPath(program); errors.Is(err, exec.ErrNotFound) {
-		t.Skipf("%s is not installed (Debian: %s)", program, debian)
-	}
-}
-
 // TestUnits checks the units with systemd, and looks for the settings that keep containers running.
 func TestUnits(t *testing.T) {
-	needs(t, "systemd-analyze", "systemd")
+	need.Program(t, "systemd-analyze")
 	dir := t.TempDir()
 	for _, name := range []string{"slipway-server.service", "slipway-agent.service"} {
 		text, err := os.ReadFile(filepath.Join("systemd", name))
@@ -86,7 +81,7 @@ func TestUnits(t *testing.T) {
 
 // TestVersions: packages of later commits are newer than those of earlier ones.
 func TestVersions(t *testing.T) {
-	needs(t, "dpkg-deb", "dpkg")
+	need.Program(t, "dpkg-deb")
 	bin, out := fakeBinaries(t), t.TempDir()
 	var last string
 	for _, git := range []string{"d8354a0", "v0.3.0-rc1", "v0.3.0", "v0.3.0-5-gd8354a0", "v0.3.0-12-g1234567-dirty", "v0.3.1", "0.10"} {
@@ -115,11 +110,9 @@ func fakeBinaries(t *testing.T) string {
 
 // TestDeb builds the package with the real binaries, checks its content, unpacks it and runs the binaries.
 func TestDeb(t *testing.T) {
-	needs(t, "dpkg-deb", "dpkg")
-	needs(t, "make", "make")
-	if testing.Short() {
-		t.Skip("builds all binaries")
-	}
+	need.Time(t)
+	need.Program(t, "dpkg-deb")
+	need.Program(t, "make")
 	out := t.TempDir()
 	mustRun(t, "make", "--no-print-directory", "deb", "VERSION=v9.8.7-test", "OUT="+out)
 	path := filepath.Join(out, "slipway_9.8.7+test_"+strings.TrimSpace(mustRun(t, "dpkg", "--print-architecture"))+".deb")
@@ -160,7 +153,7 @@ func TestDeb(t *testing.T) {
 
 // manPages reads the man pages of an unpacked package with man.
 func manPages(t *testing.T, root string) {
-	needs(t, "lexgrog", "man-db")
+	need.Program(t, "lexgrog")
 	t.Setenv("MANWIDTH", "120")
 	for name, parts := range map[string][]string{
 		"slipway":  {"slipway(1)", "Slipway 9.8.7+test", "slipway resources restore RESOURCE [BACKUP]", "--no-backup"},
@@ -210,9 +203,7 @@ func completions(t *testing.T, root string) {
 		{"fish", "/usr/bin/fish", []string{"fish", "-c", `complete -C "$argv"`}},
 	} {
 		t.Run(c.shell[0], func(t *testing.T) {
-			if _, err := os.Stat(c.installed); err != nil {
-				t.Skipf("Debian's %s is not installed", c.debian)
-			}
+			need.Program(t, c.installed)
 			for program, word := range map[string]string{"slipway": "deploy", "slipwayd": "setup"} {
 				if got := mustRun(t, c.shell[0], append(c.shell[1:], program, word[:3])...); !strings.HasPrefix(got, word) {
 					t.Errorf("%s %s is completed with %q", program, word[:3], got)
@@ -250,10 +241,8 @@ func (m *machine) has(name string) bool {
 // TestInstall installs, upgrades, removes and purges the package in its own root directory. The operator's
 // configuration stays until the purge, and the data always.
 func TestInstall(t *testing.T) {
-	needs(t, "dpkg-deb", "dpkg")
-	if os.Geteuid() != 0 {
-		t.Skip("dpkg needs root to install")
-	}
+	need.Program(t, "dpkg-deb")
+	need.Root(t)
 	bin, out := fakeBinaries(t), t.TempDir()
 	var debs []string
 	for _, version := range []string{"1.0", "1.1"} {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 // standInGo builds programs that print their name, version and platform. Those for arm64 do not run.
@@ -28,8 +30,8 @@ const epoch = 1_700_000_000
 // checkout copies what a release is made of, beside the Go code, into a new directory.
 func checkout(t *testing.T) string {
 	t.Helper()
-	needs(t, "dpkg-deb", "dpkg")
-	needs(t, "make", "make")
+	need.Program(t, "dpkg-deb")
+	need.Program(t, "make")
 	dir := t.TempDir()
 	mustRun(t, "cp", "-r", "Makefile", "README.md", "LICENSE", "CHANGELOG.md", "docs", "packaging", "scripts", dir)
 	if err := os.WriteFile(filepath.Join(dir, "go"), []byte(standInGo), 0o755); err != nil {

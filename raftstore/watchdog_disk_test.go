@@ -10,18 +10,17 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
 // smallDisk mounts a file system of 64 MiB.
 func smallDisk(t *testing.T) string {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("only root can mount a small disk")
-	}
+	need.Root(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("slipway-test", dir, "tmpfs", 0, "size=64m"); err != nil {
-		t.Skipf("mount a small disk: %v", err)
+		need.Missing(t, "the right to mount a small disk: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {

@@ -19,10 +19,7 @@ trap 'exit 1' INT TERM
 
 if [ ! -e "$formats/register" ]; then
 	mkdir "$tmp/formats"
-	if ! mount -t binfmt_misc none "$tmp/formats" 2>"$tmp/said"; then
-		echo "skipped: this kernel starts no programs for arm64 (binfmt_misc): $(cat "$tmp/said")"
-		exit 0
-	fi
+	mount -t binfmt_misc none "$tmp/formats"
 	formats=$tmp/formats
 fi
 # F: the emulator is opened now, so that containers need none.

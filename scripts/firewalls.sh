@@ -2,8 +2,6 @@
 # firewalls.sh DIR: unpacks Debian's ufw, firewalld and Docker into DIR, for TestIsolation. Nothing is installed, so no
 # daemon starts, and the firewall of this machine stays as it is.
 set -eu
-[ ! -e "$1/complete" ] || exit 0
-rm -rf "$1"
 mkdir -p "$1/debs" "$1/usr"
 cd "$1"
 missing=$(apt-get install --simulate --no-install-recommends ufw iptables firewalld dbus docker.io | awk '$1 == "Inst" { print $2 }')
@@ -25,4 +23,3 @@ for program in iptables ip6tables; do
 	done
 done
 cp usr/share/ufw/iptables/*.rules usr/share/ufw/ufw.conf etc/ufw/
-touch complete

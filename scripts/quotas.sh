@@ -24,7 +24,7 @@ mount -t devtmpfs dev /dev && mount -t proc proc /proc
 for name in $modules; do insmod /modules/\$name.ko* 2>/dev/null; done
 until test -e /dev/nvme0n2; do sleep 0.1; done
 mount -t ext4 -o prjquota /dev/nvme0n1 /ext4 && mount -t xfs -o prjquota /dev/nvme0n2 /xfs &&
-	/test -test.v -test.run TestStorage -quotas /ext4,/xfs && echo 'quotas work'
+	SLIPWAY_TEST_QUOTAS=/ext4,/xfs /test -test.v -test.run TestStorage && echo 'quotas work'
 poweroff -f
 END
 chmod +x "$root/init"

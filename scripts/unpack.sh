@@ -4,8 +4,6 @@
 set -eu
 dir=$1
 shift
-[ ! -e "$dir/complete" ] || exit 0
-rm -rf "$dir"
 mkdir -p "$dir/debs"
 cd "$dir"
 missing=$(apt-get install --simulate --no-install-recommends "$@" | awk '$1 == "Inst" { print $2 }')
@@ -15,4 +13,3 @@ for deb in debs/*.deb; do
 	dpkg-deb --fsys-tarfile "$deb" | tar -x
 done
 rm -r debs
-touch complete

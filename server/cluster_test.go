@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -28,10 +29,12 @@ type member struct {
 	ended chan error
 }
 
+var logs = flag.Bool("logs", false, "print the logs of servers")
+
 // serverConfig returns the configuration of server n of a rack.
 func serverConfig(t *testing.T, n int) Config {
 	log := slog.New(slog.DiscardHandler)
-	if testing.Verbose() {
+	if *logs {
 		log = slog.New(slog.NewTextHandler(t.Output(), nil)).With("server", n)
 	}
 	return Config{

@@ -2,7 +2,6 @@ package build
 
 import (
 	"net"
-	"os"
 	"runtime"
 	"testing"
 
@@ -10,13 +9,12 @@ import (
 	"github.com/vishvananda/netns"
 
 	"slipway/agent/build/stepnet"
+	"slipway/e2e/need"
 )
 
 // TestBuildsCannotReachLinkLocalAddresses has a listener at one, in a namespace that leads nowhere.
 func TestBuildsCannotReachLinkLocalAddresses(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	runtime.LockOSThread() // for good: the thread ends with the test, and the namespace with it
 	must := func(err error) {
 		t.Helper()

@@ -20,6 +20,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // entry is one member of an archive under test.
@@ -166,6 +167,7 @@ func TestUnpackRefusesHostileArchives(t *testing.T) {
 
 // TestUnpackRefusesBombs checks archives that are damaged, or that unpack to far more than their own size.
 func TestUnpackRefusesBombs(t *testing.T) {
+	need.NoRace(t)
 	t.Parallel()
 	const bomb = 80 << 20 // above what a small archive may always unpack to
 	zeros, zzeros := zeroArchive(t, packGzip, bomb), zeroArchive(t, packZstd, bomb)
@@ -278,6 +280,7 @@ func (h *headers) Read(p []byte) (int, error) {
 
 // TestUnpackBoundsWhatItCannotCount: an archive that never ends is refused before it uses too much memory.
 func TestUnpackBoundsWhatItCannotCount(t *testing.T) {
+	need.NoRace(t)
 	for name, c := range map[string]struct {
 		archive io.Reader
 		limits  unpackLimits

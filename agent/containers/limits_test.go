@@ -2,7 +2,6 @@ package containers
 
 import (
 	"errors"
-	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,10 +9,12 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/internal/quota"
 )
 
-var quotaDirs = flag.String("quotas", "", "directories on file systems with project quotas, with commas between them")
+// quotasVariable names directories on file systems with project quotas, with commas between them.
+const quotasVariable = "SLIPWAY_TEST_QUOTAS"
 
 // limited is a database with a volume on some file system.
 type limited struct {
@@ -54,7 +55,7 @@ func (l *limited) writes(name string, size int, fits bool) {
 		l.t.Fatal(err)
 	}
 	defer f.Close()
-	if *quotaDirs != "" { // root may exceed a limit of ext4
+	if os.Getenv(quotasVariable) != "" { // root may exceed a limit of ext4
 		if err := syscall.Seteuid(999); err != nil {
 			l.t.Fatal(err)
 		}
@@ -73,7 +74,7 @@ func (l *limited) writes(name string, size int, fits bool) {
 func TestStorageWithoutQuotas(t *testing.T) {
 	node := t.TempDir()
 	if quota.Enforced(node) {
-		t.Skip("the file system has quotas")
+		need.Missing(t, "a file system without project quotas: set TMPDIR to one")
 	}
 	l := newLimited(t, node, "shop")
 	l.writes("one", 3, true)
@@ -83,12 +84,10 @@ func TestStorageWithoutQuotas(t *testing.T) {
 	l.starts(3, 0, "oversized")
 }
 
-// TestStorageIsALimit needs a kernel with quotas: make quotas runs it.
+// TestStorageIsALimit needs a kernel with quotas: e2e/systems runs it under one.
 func TestStorageIsALimit(t *testing.T) {
-	if *quotaDirs == "" {
-		t.Skip("needs -quotas")
-	}
-	for node := range strings.SplitSeq(*quotaDirs, ",") {
+	dirs := need.Parent(t, quotasVariable)
+	for node := range strings.SplitSeq(dirs, ",") {
 		t.Run(filepath.Base(node), func(t *testing.T) {
 			l, other := newLimited(t, node, "shop"), newLimited(t, node, "blog")
 			l.writes("old", 12, true)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestDirectoriesOfAFileServer: the agent mounts a directory of an NFS server only until the container is created. If
@@ -63,11 +64,12 @@ func TestDirectoriesOfAFileServer(t *testing.T) {
 	}
 }
 
-// TestARealFileServer needs a real NFS server: SLIPWAY_NFS names an empty directory on it, as SERVER:/DIRECTORY.
+// TestARealFileServer mounts a directory of a real NFS server.
 func TestARealFileServer(t *testing.T) {
+	need.Long(t)
 	share := os.Getenv("SLIPWAY_NFS")
 	if share == "" {
-		t.Skip("SLIPWAY_NFS names no directory")
+		need.Missing(t, "an NFS server: set SLIPWAY_NFS to an empty directory on it, as SERVER:/DIRECTORY")
 	}
 	dir := t.TempDir()
 	for _, readOnly := range []bool{false, true} {

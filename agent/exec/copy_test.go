@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // rooted creates a directory that serves as the root of a process, and beside it the directory canary. After the test,
@@ -274,9 +275,7 @@ func TestPipesAndDevicesAreNotOpened(t *testing.T) {
 }
 
 func TestReplacedFilesKeepTheirOwner(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	root, dir, _ := rooted(t)
 	must(t, os.WriteFile(dir+"/config", []byte("old"), 0o600))
 	must(t, os.Chown(dir+"/config", 1000, 1001))
@@ -290,9 +289,7 @@ func TestReplacedFilesKeepTheirOwner(t *testing.T) {
 
 // TestNewFilesGetTheOwnerOfTheirDirectory: the process can write to what is copied into its volume.
 func TestNewFilesGetTheOwnerOfTheirDirectory(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	root, dir, _ := rooted(t)
 	must(t, os.MkdirAll(dir+"/data/own", 0o755))
 	must(t, os.Chown(dir+"/data", 1000, 1001))

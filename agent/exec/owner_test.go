@@ -10,13 +10,13 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"slipway/e2e/need"
 )
 
 // TestACopyNeedsNoRightToChangeOwners: to the files, this thread is nobody, as root is on NFS with root_squash.
 func TestACopyNeedsNoRightToChangeOwners(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	root, err := os.OpenRoot(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -40,6 +40,6 @@ func TestACopyNeedsNoRightToChangeOwners(t *testing.T) {
 		}
 	}
 	if err := root.Lchown("file", 0, 0); !errors.Is(err, syscall.EPERM) {
-		t.Skipf("this system lets the thread change owners: %v", err)
+		need.Missing(t, "a kernel that keeps a thread without CAP_CHOWN from changing owners: %v", err)
 	}
 }

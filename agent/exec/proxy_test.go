@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/need"
 )
 
 // echo serves one connection on a free port of this machine. It sends a greeting, and then everything that it receives,
@@ -18,7 +19,7 @@ func echo(t *testing.T, network, addr string) (port uint32) {
 	t.Helper()
 	l, err := net.Listen(network, addr)
 	if err != nil {
-		t.Skip(err) // a machine without IPv6
+		need.Missing(t, "%s on loopback: %v", network, err)
 	}
 	t.Cleanup(func() { l.Close() })
 	go func() {
@@ -34,9 +35,7 @@ func echo(t *testing.T, network, addr string) (port uint32) {
 }
 
 func TestProxyCarriesBytesBothWays(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("enters a network namespace, which needs root")
-	}
+	need.Root(t)
 	big := bytes.Repeat([]byte("x"), 1<<20)
 	for _, c := range []struct{ name, network, addr string }{{"IPv4", "tcp4", "127.0.0.1:0"}, {"IPv6", "tcp6", "[::1]:0"}} {
 		t.Run(c.name, func(t *testing.T) {
@@ -76,9 +75,7 @@ func TestDialReachesOtherMachines(t *testing.T) {
 }
 
 func TestProxiesThatCannotBe(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("enters a network namespace, which needs root")
-	}
+	need.Root(t)
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	must(t, err)
 	closed := uint32(l.Addr().(*net.TCPAddr).Port)
@@ -102,9 +99,7 @@ func TestProxiesThatCannotBe(t *testing.T) {
 
 // TestProxyOfAClientThatGoes: when the client disconnects, its session and the connection to the process end too.
 func TestProxyOfAClientThatGoes(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("enters a network namespace, which needs root")
-	}
+	need.Root(t)
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	must(t, err)
 	defer l.Close()

@@ -17,6 +17,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 	"slipway/runtime"
 	"slipway/runtime/fake"
@@ -278,9 +279,7 @@ func (c *chrooted) Inspect(context.Context, api.ProcessID) (runtime.Container, e
 }
 
 func TestCopiesReachTheRootOfTheProcess(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	dir := t.TempDir()
 	busybox, err := os.ReadFile("/bin/busybox")
 	must(t, err)

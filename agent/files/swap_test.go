@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"slipway/e2e/need"
 	"slipway/internal/filetree"
 )
 
@@ -88,7 +89,7 @@ func TestAFailedSwapIsUndone(t *testing.T) {
 	j, staged := replacing(t)
 	db := j.dir + "/data/db"
 	if err := unix.Mount(db, db, "", unix.MS_BIND, ""); err != nil {
-		t.Skipf("no mount: %v", err)
+		need.Missing(t, "root, for a mount: %v", err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(db, unix.MNT_DETACH) }) // else the removal of the directory fails
 	if err := j.exchange(staged, j.swapWithCompanions); !errors.Is(err, unix.EBUSY) || unsettled(j.work) {

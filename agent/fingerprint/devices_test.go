@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // tree creates files in a new directory. A text "→x" creates a link to x.
@@ -99,9 +100,7 @@ func node(t *testing.T, root, path string, kind uint32, minor uint32) {
 }
 
 func TestOperatorsDevices(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root to make device nodes")
-	}
+	need.Root(t)
 	root := tree(t, map[string]string{"dev/file": "", "dev/link": "→fuse", "dev/nvidia0": "", "dev/dangling": "→nowhere"})
 	node(t, root, "dev/fuse", unix.S_IFCHR, 229)
 	node(t, root, "dev/apex_0", unix.S_IFCHR, 120)

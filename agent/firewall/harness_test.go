@@ -23,6 +23,7 @@ import (
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 	"slipway/internal/isolation"
 )
 
@@ -57,9 +58,8 @@ type process struct {
 
 func newRack(t *testing.T, direct network.Direct) *rack {
 	t.Helper()
-	if os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root")
-	}
+	need.Root(t)
+	need.Program(t, "nft", "ip")
 	r := &rack{t: t, addresses: map[string][]netip.AddrPort{}}
 	var peers []network.Peer
 	for i := range r.nodes {

@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/await"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 	"slipway/internal/durable"
 )
 
@@ -72,9 +72,8 @@ type lan struct {
 }
 
 func newLAN(t *testing.T) *lan {
-	if _, err := exec.LookPath("nft"); err != nil || os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root and nft")
-	}
+	need.Root(t)
+	need.Program(t, "nft", "ip")
 	t.Parallel()
 	rig, err := hosts.New(hosts.Config{Dir: t.TempDir(), Names: []string{"a", "b", "c", "client"}, Bound: true,
 		Subnet: netip.MustParsePrefix("192.0.2.0/24")})

@@ -1,24 +1,27 @@
 package logdrains
 
 import (
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
-var openSearch = flag.String("opensearch", "", "URL of an OpenSearch without logins that the test may change")
+// openSearch is the URL of an OpenSearch without logins that the test may change.
+var openSearch = os.Getenv("SLIPWAY_OPENSEARCH")
 
 // TestOpenSearch causes the troubles of a real OpenSearch, and repairs them. Lines wait, and then arrive once. Only a
 // line that does not fit the index is dropped.
 func TestOpenSearch(t *testing.T) {
-	if *openSearch == "" {
-		t.Skip("needs a server; run with: -args -opensearch http://127.0.0.1:9200")
+	need.Long(t)
+	if openSearch == "" {
+		need.Missing(t, "an OpenSearch that it may change: set SLIPWAY_OPENSEARCH to its URL")
 	}
 	const lines, closed = 1500, "PUT /X {}\nPOST /X/_close"
 	for name, c := range map[string]struct{ cause, repair string }{
@@ -35,7 +38,7 @@ func TestOpenSearch(t *testing.T) {
 			index, f := fmt.Sprintf("%s-%d", name, time.Now().Unix()), files{t.TempDir()}
 			askOpenSearch(t, index, c.cause)
 			numbered(t, f, lines)
-			to, err := newTarget(api.DrainTarget{URL: *openSearch + "/" + index + "/_bulk"})
+			to, err := newTarget(api.DrainTarget{URL: openSearch + "/" + index + "/_bulk"})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -64,7 +67,7 @@ func askOpenSearch(t *testing.T, index, requests string) string {
 	var answer []byte
 	for line := range strings.SplitSeq(strings.ReplaceAll(requests, "X", index), "\n") {
 		words := strings.SplitN(line+" ", " ", 3)
-		r, err := http.NewRequestWithContext(t.Context(), words[0], *openSearch+words[1], strings.NewReader(words[2]))
+		r, err := http.NewRequestWithContext(t.Context(), words[0], openSearch+words[1], strings.NewReader(words[2]))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // host simulates a machine: a network namespace whose eth0 is connected to a switch, together with other hosts. Its
@@ -34,9 +34,8 @@ type host struct {
 // Every test has its own switch, so tests with hosts can run in parallel.
 func machines(t *testing.T, count int, direct Direct) []*host {
 	t.Helper()
-	if os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root")
-	}
+	need.Root(t)
+	need.Program(t, "nft", "ip")
 	dir := t.TempDir()
 	wire := namespace(t, filepath.Join(dir, "switch"))
 	commands(t, wire, "ip link add br0 type bridge", "ip link set br0 up")

@@ -15,6 +15,7 @@ import (
 
 	"slipway/agent/dns"
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // stranger is the address of every name on the simulated internet, where somebody owns the domains "shop" and "blog".
@@ -58,10 +59,7 @@ const lookupVar = "SLIPWAY_TEST_LOOKUP"
 // TestLookup is not a test: TestWhoseANameIs runs it as a program that resolves a name with Go's
 // resolver.
 func TestLookup(t *testing.T) {
-	name := os.Getenv(lookupVar)
-	if name == "" {
-		t.Skip("is run by another test")
-	}
+	name := need.Parent(t, lookupVar)
 	addrs, err := (&net.Resolver{PreferGo: true}).LookupNetIP(t.Context(), "ip4", name)
 	if err == nil {
 		fmt.Printf("%s found\n", addrs[0])

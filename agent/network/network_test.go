@@ -20,6 +20,7 @@ import (
 
 	"slipway/agent/dns"
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 func TestNextAddress(t *testing.T) {
@@ -52,9 +53,8 @@ func exists(name string) bool {
 
 func open(t testing.TB, name string) *Network {
 	t.Helper()
-	if os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root")
-	}
+	need.Root(t)
+	need.Program(t, "nft", "ip")
 	n, err := New(t.Context(), Config{Name: name, Dir: t.TempDir(), Domain: "test.local"})
 	if err != nil {
 		t.Fatal(err)
@@ -276,9 +276,8 @@ func TestNamesResolve(t *testing.T) {
 
 // TestAddressesReturn checks that the address of a process that has ended is free again, and no other.
 func TestAddressesReturn(t *testing.T) {
-	if os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root")
-	}
+	need.Root(t)
+	need.Program(t, "nft", "ip")
 	n, err := New(t.Context(), Config{Name: "small" + t.TempDir(), Dir: t.TempDir(), Domain: "test.local",
 		Subnet: netip.MustParsePrefix("10.91.0.0/29")})
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -15,15 +14,13 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // countNft puts a program in front of nft that counts how often it runs, and then runs a line of shell.
 func countNft(t *testing.T, line string) (runs func() int) {
 	t.Helper()
-	nft, err := exec.LookPath("nft")
-	if err != nil {
-		t.Skip("needs nft")
-	}
+	nft := need.Path(t, "nft")
 	dir := t.TempDir()
 	list := filepath.Join(dir, "runs")
 	script := fmt.Sprintf("#!/bin/sh\necho >>%s\n%s\nexec %s \"$@\"\n", list, line, nft)

@@ -23,6 +23,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/bench"
+	"slipway/e2e/need"
 )
 
 const benchDomains, benchPaths, benchServices, benchConnections, benchBody = 10_000, 10, 1000, 64, 990
@@ -209,10 +210,7 @@ func (m *measured) stop() {
 
 // TestMeasuredRouter serves until it is killed. The end of its input says that it has its table.
 func TestMeasuredRouter(t *testing.T) {
-	socket := os.Getenv("MEASURED_ROUTER")
-	if socket == "" {
-		t.Skip("a helper of TestBenchPaths")
-	}
+	socket := need.Parent(t, "MEASURED_ROUTER")
 	r, err := New(Config{HTTPAddr: "127.0.0.1:0", ControlSocket: socket})
 	if err != nil {
 		t.Fatal(err)

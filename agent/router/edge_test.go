@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestADrainingNodeFailsItsHealthPath: it serves all other requests, and asks their clients to reconnect.
@@ -52,7 +53,7 @@ func overIPv6(t *testing.T, edit ...func(*Config)) *rig {
 	t.Parallel()
 	l, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
-		t.Skip("the machine has no IPv6")
+		need.Missing(t, "IPv6 on loopback: %v", err)
 	}
 	l.Close()
 	return newRig(t, append(edit, func(c *Config) { c.HTTPAddr = "[::1]:0" })...)

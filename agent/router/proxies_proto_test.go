@@ -7,10 +7,11 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 func proxiesSetProto(c *Config) { c.ProxiesSetProto = true }
@@ -57,10 +58,7 @@ func TestProtocolAfterProxyHeader(t *testing.T) {
 // TestHAProxyEndsTLS: HAProxy ends TLS and sends the PROXY protocol. It says so in a header or in that protocol.
 func TestHAProxyEndsTLS(t *testing.T) {
 	t.Parallel()
-	program, err := exec.LookPath("haproxy")
-	if err != nil {
-		t.Skip("needs haproxy")
-	}
+	program := need.Path(t, "haproxy")
 	for mode, edit := range map[string]func(*Config){
 		"mode http\n  http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]\n  default-server send-proxy-v2": proxiesSetProto,
 		"mode tcp\n  default-server send-proxy-v2-ssl":                                                                     func(*Config) {},

@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // recipe returns the configuration for a program from the documentation.
@@ -140,10 +141,7 @@ func (f *front) check() {
 // TestRecipeForHAProxy runs HAProxy with the documented configuration. Its health checks must succeed.
 func TestRecipeForHAProxy(t *testing.T) {
 	t.Parallel()
-	program, err := exec.LookPath("haproxy")
-	if err != nil {
-		t.Skip("needs haproxy")
-	}
+	program := need.Path(t, "haproxy")
 	f := newFront(t)
 	socket := filepath.Join(f.dir, "stats")
 	conf := f.configure("global\n    stats socket "+socket+"\n"+recipe(t, "haproxy"), "bind :80\n", "bind fd@3\n", "bind :443\n", "bind fd@4\n")
@@ -163,11 +161,9 @@ func TestRecipeForHAProxy(t *testing.T) {
 
 // TestRecipeForNginx runs nginx with the documented configuration.
 func TestRecipeForNginx(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
-	program, err := exec.LookPath("nginx")
-	if err != nil {
-		t.Skip("needs nginx; run: make long")
-	}
+	program := need.Unpacked(t, "nginx") + "/usr/sbin/nginx"
 	f := newFront(t)
 	pair := filepath.Join(f.dir, "pair.pem")
 	if err := os.WriteFile(pair, certificate(t, 1, "*.test"), 0o600); err != nil {

@@ -15,14 +15,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
-// The size of TestSoak. `make soak` makes it much larger.
-var (
-	soakRequests = flag.Int("requests", 10_000, "requests of TestSoak")
-	soakRolls    = flag.Int("rolls", 12, "copies that TestSoak replaces")
-	soakSeed     = flag.Uint64("seed", 1, "where TestSoak begins to draw")
-)
+var soakSeed = flag.Uint64("seed", 1, "where TestSoak begins to draw")
 
 // TestSoak sends requests to copies of an app, while one after another is replaced or dies. The copies hang up, reset,
 // answer early, cut their answers, send wrong lengths and close idle connections at random. No request that is not
@@ -31,9 +28,10 @@ var (
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	const clients, copies = 16, 6
+	requests, rolls := need.Size(10_000, 1_000_000), need.Size(12, 200)
 	s := &soak{
-		t: t, g: newRig(t), due: make(chan struct{}, *soakRolls),
-		acts: make([]atomic.Int32, *soakRequests), failed: make([]atomic.Bool, *soakRequests),
+		t: t, g: newRig(t), due: make(chan struct{}, rolls),
+		acts: make([]atomic.Int32, requests), failed: make([]atomic.Bool, requests),
 	}
 	for range copies {
 		s.copies = append(s.copies, s.start())
@@ -55,8 +53,8 @@ func TestSoak(t *testing.T) {
 		c.die()
 	}
 	t.Logf("seed %d: %d requests, %d copies replaced: %d answered, %d failed by a copy, %d lost with an idle connection",
-		*soakSeed, *soakRequests, s.rolls, s.answered.Load(), s.excused.Load(), s.lost.Load())
-	if lost := s.lost.Load(); lost > int64(5+*soakRequests/10_000) {
+		*soakSeed, requests, s.rolls, s.answered.Load(), s.excused.Load(), s.lost.Load())
+	if lost := s.lost.Load(); lost > int64(5+requests/10_000) {
 		t.Errorf("%d requests were lost with connections that copies closed while they were idle", lost)
 	}
 }
@@ -123,7 +121,7 @@ func (s *soak) client(random *rand.Rand) {
 		if id >= len(s.acts) {
 			return
 		}
-		if every := max(1, len(s.acts) / *soakRolls); id%every == every/2 {
+		if every := max(1, len(s.acts)/cap(s.due)); id%every == every/2 {
 			s.due <- struct{}{}
 		}
 		size := []int{0, 0, 10, 1000, 1000, 5000}[random.IntN(6)]

@@ -80,7 +80,7 @@ func FuzzArchive(f *testing.F) {
 		if name == "" { // the archive itself
 			b.Write(content)
 		} else if err := archive.AddEntry(w, name, int64(len(content)), bytes.NewReader(content)); err != nil {
-			t.Skip("no name of a file")
+			return // no name of a file
 		} else if w.Close() != nil || z.Close() != nil {
 			t.Fatal("no archive")
 		}

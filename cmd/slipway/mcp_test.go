@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"flag"
 	"io"
 	"os"
 	"os/exec"
@@ -14,11 +13,10 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/raftstore/state"
 )
-
-var mcpSDK = flag.String("mcp-sdk", "", "a directory in which npm has installed @modelcontextprotocol/sdk")
 
 // becomeJob makes a token that of a CI job which may deploy.
 func (c *cli) becomeJob(id string) {
@@ -85,9 +83,8 @@ func TestAnAgentOnlyProposes(t *testing.T) {
 
 // TestTheTypeScriptClient runs the program under a client that shares no code with it.
 func TestTheTypeScriptClient(t *testing.T) {
-	if *mcpSDK == "" {
-		t.Skip("needs -mcp-sdk; run: make long")
-	}
+	need.Long(t)
+	sdk := need.Npm(t, "@modelcontextprotocol/sdk@1.32.3")
 	c := newCLI(t)
 	c.must("deploy", c.app("hello", "web"))
 	if err := programs.Build(c.dir, "slipway/cmd/slipway"); err != nil {
@@ -102,7 +99,7 @@ console.log((await c.listTools()).tools.map(t => t.name).sort().join(" "))
 const r = await c.callTool({name: "propose", arguments: {app: "hello", kind: "variables", set: {A: "b"}, reason: "x"}})
 console.log(JSON.parse(r.content[0].text).status)
 await c.close()`)
-	node.Dir, node.Env, node.Stderr = *mcpSDK, append(c.env, "PROGRAM="+filepath.Join(c.dir, "slipway")), os.Stderr
+	node.Dir, node.Env, node.Stderr = sdk, append(c.env, "PROGRAM="+filepath.Join(c.dir, "slipway")), os.Stderr
 	const want = "logs metrics proposal proposals propose releases status why\nwaiting\n"
 	if out, err := node.Output(); err != nil || string(out) != want {
 		t.Errorf("%s%v", out, err)

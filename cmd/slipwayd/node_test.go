@@ -28,6 +28,7 @@ import (
 	"slipway/cmd/slipwayd/daemon"
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/runtime/containerd"
 )
 
@@ -111,9 +112,7 @@ type testNode struct {
 // checks that nothing is left.
 func newTestNode(t *testing.T) *testNode {
 	t.Helper()
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Containers(t)
 	dir, err := os.MkdirTemp("", "slwnode") // a path short enough for sockets
 	if err != nil {
 		t.Fatal(err)
@@ -279,6 +278,7 @@ func web(port *api.HostPort, devices ...string) *api.Grant {
 // agent restarts. A process fails with a clear message if another one has its port or device, or if the node does not
 // have it.
 func TestNodeDoesWhatIsGranted(t *testing.T) {
+	need.Rack(t)
 	b := newTestNode(t)
 	fuse := filepath.Join(b.p.Dir, "fuse")
 	if out, err := exec.Command("mknod", "-m", "600", fuse, "c", "10", "229").CombinedOutput(); err != nil {

@@ -11,12 +11,14 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipwayd/daemon"
+	"slipway/e2e/need"
 	"slipway/server"
 )
 
 // TestAgentSaysWhyItDoesNotStart: if an agent has joined but cannot start, the servers show its node as down, with the
 // reason.
 func TestAgentSaysWhyItDoesNotStart(t *testing.T) {
+	need.Rack(t)
 	b := newTestNode(t)
 	self, err := os.Executable()
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 )
 
 // In these tables, a line is whether a request is allowed, its action, the end of its ARN, and its context. @ stands for
@@ -116,7 +116,7 @@ func simulate(t *testing.T, policy managed.Policy, region, table string) {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "node", "testdata/simulate.js")
-	cmd.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(awsfake.Tools(t), "iam-simulate", "node_modules"))
+	cmd.Env = append(os.Environ(), "NODE_PATH="+need.Npm(t, "@cloud-copilot/iam-simulate@0.1.173")+"/node_modules")
 	cmd.Stdin = bytes.NewReader(in)
 	out, err := cmd.CombinedOutput()
 	results := strings.Split(strings.TrimSpace(string(out)), "\n")
@@ -132,6 +132,7 @@ func simulate(t *testing.T, policy managed.Policy, region, table string) {
 
 // TestThePrintedPolicy: it allows what the rack does, in each partition, and nothing with the things of others.
 func TestThePrintedPolicy(t *testing.T) {
+	need.Long(t)
 	u := newUser(t)
 	for _, region := range []string{awsfake.Region, "us-gov-west-1"} {
 		var policy managed.Policy
@@ -147,6 +148,7 @@ func TestThePrintedPolicy(t *testing.T) {
 
 // TestTheRolesOfTheStack: servers may do what a rack does, and nodes only what they need to join and to send logs.
 func TestTheRolesOfTheStack(t *testing.T) {
+	need.Long(t)
 	u := newUser(t)
 	var template struct {
 		Resources map[string]struct {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 	"slipway/internal/awsjson"
@@ -30,7 +31,6 @@ type user struct {
 }
 
 func newUser(t *testing.T) user {
-	awsfake.Tools(t)
 	awsfake.SetEnvironment(t.Setenv)
 	return user{t, programs.Need(t), t.TempDir()}
 }
@@ -144,6 +144,7 @@ func (c cloud) deleteRoutes() {
 // TestTheStack: moto creates the stack, the user data of its first server runs, and the command logs in to a real server.
 // That one gets machines from the group of the stack. Then the rack is uninstalled, first without its data.
 func TestTheStack(t *testing.T) {
+	need.Long(t)
 	u, aws := newUser(t), startCloud(t)
 	awsfake.New(time.Now).GiveRole(t) // the server has no keys
 	rack := rig.Start(t, rig.Config{Place: rig.OnLoopback, Servers: 1})

@@ -11,24 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
-
-// Tools returns the directory with moto and the simulator of policies, and skips the test if `make aws` names none.
-func Tools(t *testing.T) string {
-	t.Helper()
-	dir := os.Getenv("SLIPWAY_AWS_TOOLS")
-	if dir == "" {
-		t.Skip("needs moto: make aws")
-	}
-	return dir
-}
 
 // Moto starts that emulator of AWS on loopback, until the test ends, and returns its URL. From then on, this program
 // and those that it starts have only made-up keys.
 func Moto(t *testing.T) string {
 	t.Helper()
-	program := filepath.Join(Tools(t), "moto", "bin", "moto_server")
+	program := need.Conda(t, "moto=5.1.22", "flask", "flask-cors") + "/bin/moto_server"
 	SetEnvironment(t.Setenv)
 	free, err := ports.Free(1)
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // row is one result.
@@ -26,10 +28,7 @@ type Report struct{ rows []row }
 // variable is not set, it skips the test.
 func To(t *testing.T, variable string) *Report {
 	t.Helper()
-	file := os.Getenv(variable)
-	if file == "" {
-		t.Skipf("set %s to a file, or run: make bench", variable)
-	}
+	file := need.Bench(t, variable)
 	r := new(Report)
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -17,6 +17,7 @@ import (
 
 	"slipway/e2e/await"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 )
 
 // Zone is the zone of the server. Key and Secret may update it, with HMAC-SHA256.
@@ -47,9 +48,7 @@ type Server struct {
 // lines. Without BIND, it skips the test.
 func Start(t *testing.T, on *hosts.Host, port string, lines ...string) *Server {
 	t.Helper()
-	if _, err := exec.LookPath("named"); err != nil {
-		t.Skip("named is not installed (Debian: bind9); run: make floating")
-	}
+	need.Program(t, "named")
 	dir := t.TempDir()
 	zone := "$TTL 3600\n@ SOA ns hostmaster 1 3600 600 86400 60\n@ NS ns\nns A 127.0.0.1\n" + strings.Join(lines, "\n")
 	for name, text := range map[string]string{"conf": fmt.Sprintf(config, Key, Secret, dir, port, Zone), "zone": zone} {

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +24,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 )
 
 // stepMax is how long one step may take on a busy machine.
@@ -42,14 +42,10 @@ type Browser struct {
 	problems []string
 }
 
-// Open starts a browser for the pages of one server, which may lead to others (HOST:PORT). It skips the test if there
-// is no Chromium.
+// Open starts a browser for the pages of one server, which may lead to others (HOST:PORT).
 func Open(t *testing.T, server string, others ...string) *Browser {
 	t.Helper()
-	program, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("chromium is not installed; make browser installs it")
-	}
+	program := need.Path(t, "chromium")
 	at, err := url.Parse(server)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +54,7 @@ func Open(t *testing.T, server string, others ...string) *Browser {
 		chromedp.UserDataDir(t.TempDir()), chromedp.Env("TMPDIR=" + t.TempDir()),
 		chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.IgnoreCertErrors, // racks sign their own
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")}
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE *.localhost")}
 	if os.Geteuid() == 0 {
 		options = append(options, isolated(t, append([]string{at.Host}, others...)))
 	}
@@ -267,8 +263,8 @@ func (b *Browser) Window(width, height int64) []byte {
 	return run(b, "take a picture", chromedp.CaptureScreenshot())
 }
 
-// auditor is where `make browser` puts axe-core, below the root of the repository.
-const auditor = ".axe/axe.min.js"
+// auditor is the package of npm that checks the accessibility of pages.
+const auditor = "axe-core@4.14.1"
 
 // Audit checks the accessibility of the page as it is now, with everything that axe-core knows of WCAG 2.2 AA. It also
 // checks that the page Fits. The log of the test has what axe-core cannot decide.
@@ -276,9 +272,9 @@ func (b *Browser) Audit(name string) {
 	b.t.Helper()
 	b.Fits(name)
 	b.t.Run("audit of "+name, func(t *testing.T) {
-		script, err := os.ReadFile(filepath.Join("..", "..", auditor))
+		script, err := os.ReadFile(need.Npm(t, auditor) + "/node_modules/axe-core/axe.min.js")
 		if err != nil {
-			t.Skip("axe-core is not there; make browser fetches it")
+			t.Fatal(err)
 		}
 		type violation struct {
 			ID    string `json:"id"`

@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/server"
 )
 
@@ -108,6 +109,7 @@ func (r *rack) restartServer() {
 // TestAlertsOutliveTheLeaderAndTheReceiver: a receiver hangs, answers 429 and is away, and then gets each message once.
 // Another one is not delayed, and hears of the first.
 func TestAlertsOutliveTheLeaderAndTheReceiver(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(1, "")))
 		sound, stop := r.hook(named("", "sound"))

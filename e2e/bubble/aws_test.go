@@ -11,6 +11,7 @@ import (
 	"slipway/api/managed"
 	"slipway/api/pools"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 )
 
 // account is the account of the fake.
@@ -136,6 +137,7 @@ func (r *rack) variable(app api.AppName, name string) string {
 // TestAWSGivesMachines: a pool accepts an Auto Scaling group only if the rack can work with it, and then gets the
 // machine that it lacks.
 func TestAWSGivesMachines(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		growth := pools.Growth{Min: 1, Max: 3, Provider: pools.AWS, Group: "slipway-web", Idle: time.Minute}
 		set := func(want string) {

@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 )
 
 // manifest returns the manifest of an app whose service web has the given number of copies. extra is appended to it.
@@ -71,6 +72,7 @@ func TestDeployAddsNoWaitOfItsOwn(t *testing.T) {
 }
 
 func TestRequestsInFlightEndBeforeTheProcess(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(3, "    drain: 30\n")))
 		for _, m := range r.machines {
@@ -145,6 +147,7 @@ func TestBadReleasesGoBackWithEvidence(t *testing.T) {
 }
 
 func TestNewestPromoteWins(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(2, "")))
 		slow, err := r.SetEnv(r.ctx, "shop", client.EnvChange{Set: map[string]string{"VERSION": "two", "BOOT": "20s"}})
@@ -192,6 +195,7 @@ func TestCrashLoopsBackOff(t *testing.T) {
 }
 
 func TestAgentRestartTouchesNothing(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(2, "")))
 		m := r.machines["n1"]
@@ -239,6 +243,7 @@ func TestExitsWhileNoAgentRunsAreKnown(t *testing.T) {
 }
 
 func TestServerRestartTouchesNothing(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(2, "")))
 		release, err := r.SetEnv(r.ctx, "shop", client.EnvChange{Set: map[string]string{"VERSION": "two", "BOOT": "10s"}})
@@ -264,6 +269,7 @@ func TestServerRestartTouchesNothing(t *testing.T) {
 }
 
 func TestPowerFailure(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(4, "")))
 		r.machines["n1"].powerCycle(2 * time.Second)

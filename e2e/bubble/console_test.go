@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/browser"
+	"slipway/e2e/need"
 )
 
 // inRealTime runs a test on a rack like inBubble, but in real time, and with pages that a browser can open.
@@ -32,9 +33,7 @@ func inRealTime(t *testing.T, test func(r *rack, address string)) {
 
 // TestConsole signs in, watches a deployment fail, goes back, and reads the logs, as a user does.
 func TestConsole(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a browser takes long")
-	}
+	need.Time(t)
 	inRealTime(t, func(r *rack, address string) {
 		b := browser.Open(t, address)
 		b.Look(1200, false)

@@ -18,6 +18,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/server"
 	convoxapi "slipway/server/convox"
 )
@@ -280,6 +281,7 @@ const unknown = exitMark + "125\n"
 // TestConvoxAPI calls every route of the table. It sends the requests of the CLI of Convox, in the order of a user's
 // day. Before each one that succeeds, it checks that callers without the right are refused.
 func TestConvoxAPI(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
 		c := newConvox(r)
 		defer c.http.CloseIdleConnections()

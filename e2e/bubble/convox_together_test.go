@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 // edit is one run of `convox env`: it reads the environment, and then sends a changed one.
@@ -42,6 +44,7 @@ func (e *edit) write(env string) {
 // TestConvoxClientsSetVariablesTogether: two users of the CLI change the environment at the same moment, and both
 // changes are kept. Each user sends the whole environment, without the change of the other.
 func TestConvoxClientsSetVariablesTogether(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		c := newConvox(r)
 		defer c.http.CloseIdleConnections()

@@ -9,11 +9,14 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"slipway/e2e/need"
 )
 
 // TestDroppedExecIsNoSuccess interrupts a command in several ways. Its client must read a status other than 0, or see a
 // broken connection, but never an end without a status.
 func TestDroppedExecIsNoSuccess(t *testing.T) {
+	need.Race(t)
 	for name, c := range map[string]struct {
 		cut  func(r *rack)
 		want string // how the stream ends; "" is a broken connection

@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/server"
 )
 
@@ -112,6 +113,7 @@ func TestGitWebhooksAreOnlyHints(t *testing.T) {
 }
 
 func TestGitTellsTheTruthAboutEachCommit(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		f := r.newForge()
 		defer f.stop()

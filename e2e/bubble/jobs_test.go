@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 const withJobs = shop + `jobs:
@@ -61,6 +62,7 @@ func (r *rack) refusesJob(asked api.JobRequest, code api.Code, says string) {
 }
 
 func TestJobsOfTheManifest(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", withJobs))
 		const text = "$(touch x); `y` ${Z} 'q' | &"

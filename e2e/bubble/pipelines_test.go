@@ -15,6 +15,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/fake"
 )
@@ -87,6 +88,7 @@ func (r *rack) deploymentsAre(want int) {
 }
 
 func TestAPipelinePromotesThroughItsGates(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		ann, bob := r.person("ann", api.RoleDeployer), r.person("bob", api.RoleDeployer)
 		for app, version := range map[api.AppName]string{"staging": "test", "production": "real"} {

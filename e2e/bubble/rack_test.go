@@ -3,6 +3,7 @@ package bubble
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -150,9 +151,11 @@ func (r *rack) file(name string) string {
 	return string(b)
 }
 
-// log returns the logger of a part of the rack. It writes only if the tests are verbose.
+var printLogs = flag.Bool("logs", false, "print the logs of servers and agents")
+
+// log returns the logger of a part of the rack. It writes only with -logs.
 func (r *rack) log(part string) *slog.Logger {
-	if !testing.Verbose() {
+	if !*printLogs {
 		return slog.New(slog.DiscardHandler)
 	}
 	return slog.New(slog.NewTextHandler(r.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})).With("part", part)

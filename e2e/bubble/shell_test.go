@@ -12,6 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 )
 
 // signIn signs a browser in with a token, and returns its cookie.
@@ -53,6 +54,7 @@ func (c *convox) readUntil(conn *websocket.Conn, text string) string {
 
 // TestShellOfTheConsole: a browser gets a shell with the rights of its token, as long as it has them.
 func TestShellOfTheConsole(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(1, "")))
 		r.must(r.CreateApp(r.ctx, "blog"))

@@ -15,14 +15,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestLargeSourceTakesNoMemory: uploading and building a large source takes little memory. The source has half a
 // gigabyte, and its manifest comes last. Client and server share the heap that is measured.
 func TestLargeSourceTakesNoMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("writes hundreds of megabytes")
-	}
+	need.Time(t)
 	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the bound includes garbage, so GOGC must not count
 	const size, bound = 200 * api.MiB, 64 * api.MiB
 	inBubble(t, []string{"n1"}, func(r *rack) {

@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 )
 
 // onFirstNode deploys the app shop on n1, and then lets n2 take processes.
@@ -51,6 +52,7 @@ func (r *router) answers() bool {
 // TestADrainMovesDatabasesAndVolumes: the node is empty afterwards, no request is refused, and what was written last is
 // there.
 func TestADrainMovesDatabasesAndVolumes(t *testing.T) {
+	need.Race(t)
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
 		r.onFirstNode("resources: {database: {type: postgres}}\n" + manifest(1, volume))
 		r.slowStop()

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestAppsHaveCachesOfTheirOwn: what the build of one app leaves in the cache of a node reaches its later builds, and
 // not those of another app, or of a later app with its name.
 func TestAppsHaveCachesOfTheirOwn(t *testing.T) {
+	need.Rack(t)
 	b := newBuilder(t, newRack(t))
 	type app struct {
 		name    api.AppName

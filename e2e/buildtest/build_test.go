@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 func TestBuildPushAndCache(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := newRack(t)
 	b := newBuilder(t, r)
@@ -57,6 +59,7 @@ func TestBuildPushAndCache(t *testing.T) {
 }
 
 func TestServicesShareBuildsAndMirror(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := newRack(t)
 	b := newBuilder(t, r)
@@ -112,6 +115,7 @@ func TestServicesShareBuildsAndMirror(t *testing.T) {
 }
 
 func TestErrorsTellWhatToDo(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	for _, c := range []struct {
@@ -149,6 +153,7 @@ func TestErrorsTellWhatToDo(t *testing.T) {
 }
 
 func TestStepsReachOutsideOnly(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	port := serveSecret(t)

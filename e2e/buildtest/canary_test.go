@@ -9,11 +9,13 @@ import (
 
 	"slipway/agent/build"
 	"slipway/e2e/canary"
+	"slipway/e2e/need"
 )
 
 // TestValuesOfTheEnvironmentAreWrittenNowhere: a build uses values of the environment in every possible way. They must
 // not appear in the log, in the registry, or in the files of the engine.
 func TestValuesOfTheEnvironmentAreWrittenNowhere(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	const value, pin = "canary/c4n4ry-4711", "7353"
 	r := newRack(t)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,15 +13,14 @@ import (
 
 	"slipway/agent/build"
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/server/registry"
 )
 
 // smallDisk mounts a small disk at a directory until the test ends.
 func smallDisk(t *testing.T, dir, size string) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("needs root to mount a small disk")
-	}
+	need.Root(t)
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
 		t.Fatal(err)
 	}
@@ -36,6 +34,7 @@ func smallDisk(t *testing.T, dir, size string) {
 // TestFullDisk fills the builder's disk in several ways. Each time the error says so, the cache of earlier builds
 // survives, and the next build works.
 func TestFullDisk(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := newRack(t)
 	b := newBuilder(t, r, func(c *build.Config) {
@@ -79,6 +78,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestFullRegistry: when the disk of the registry is full, a build fails with an error that says so.
 func TestFullRegistry(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := newRack(t)
 	full, err := registry.New(registry.Config{Root: r.root, HTTPSecret: "s", FreeMin: 1 << 60, Authorize: func(_, _, _, _ string) error { return nil }})
@@ -103,6 +103,7 @@ func TestFullRegistry(t *testing.T) {
 
 // TestCacheIsBounded: after builds that need more than the cache may hold, the engine shrinks it to its limit.
 func TestCacheIsBounded(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	const limit = 24 * api.MiB
 	var root string

@@ -8,11 +8,13 @@ import (
 	"slipway/agent/build"
 	"slipway/api"
 	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
 
 // TestGoProgram builds a Go program in an image that contains the machine's own toolchain.
 func TestGoProgram(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := newRack(t)
 	b := newBuilder(t, r, func(c *build.Config) { c.Memory = 2 * api.GiB })
@@ -42,7 +44,5 @@ func TestGoProgram(t *testing.T) {
 	if got["web"].Size > 4<<20 {
 		t.Errorf("the image has %s", got["web"].Size)
 	}
-	if testing.Verbose() {
-		t.Log(out)
-	}
+	t.Log(out)
 }

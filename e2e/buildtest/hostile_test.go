@@ -11,10 +11,12 @@ import (
 
 	"slipway/agent/build"
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestDockerfilesOfAStranger: a malicious Dockerfile fails, or at least reaches nothing on the machine.
 func TestDockerfilesOfAStranger(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	outside := t.TempDir()
@@ -88,6 +90,7 @@ func TestDockerfilesOfAStranger(t *testing.T) {
 
 // TestIgnoreFileOfAStranger: a .dockerignore that links to a file outside the source does not reveal that file.
 func TestIgnoreFileOfAStranger(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	secret := filepath.Join(t.TempDir(), "secret")
@@ -103,6 +106,7 @@ func TestIgnoreFileOfAStranger(t *testing.T) {
 // TestBuildsAreBounded: a build that takes too many processes, too much memory or too much time fails. The next one
 // works.
 func TestBuildsAreBounded(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	doubled := "FROM busybox\nENV A0=0123456789abcdef\n"
 	for i := range 40 {

@@ -21,6 +21,7 @@ import (
 	"slipway/agent/build"
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // victim is a minimal agent, which a test kills, or whose engine it kills. It starts an endless build and reports that
@@ -65,9 +66,7 @@ type victimConfig struct {
 // startVictim starts a victim, and returns when its endless step runs.
 func startVictim(t *testing.T) (cmd *exec.Cmd, lines *bufio.Scanner, v victimConfig) {
 	t.Helper()
-	if testing.Short() || os.Getuid() != 0 {
-		t.Skip("needs root and takes seconds")
-	}
+	need.Containers(t)
 	r := newRack(t)
 	v = victimConfig{r.config(buildRoot(t), cgroupName(t)), fmt.Sprintf("8%d%d", os.Getpid(), time.Now().UnixNano()%1e6)}
 	b, err := json.Marshal(v)
@@ -126,6 +125,7 @@ func eventually(t *testing.T, within time.Duration, check func() error) {
 }
 
 func TestKilledAgentLeavesNothing(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	cmd, _, v := startVictim(t)
 	if err := cmd.Process.Kill(); err != nil {
@@ -171,6 +171,7 @@ func TestKilledAgentLeavesNothing(t *testing.T) {
 }
 
 func TestKilledEngineIsReplaced(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	cmd, lines, v := startVictim(t)
 	engine := processes(t, "stat", fmt.Sprintf(" S %d ", cmd.Process.Pid))
@@ -194,6 +195,7 @@ func TestKilledEngineIsReplaced(t *testing.T) {
 }
 
 func TestCancelKillsSteps(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	marker := fmt.Sprintf("9%d%d", os.Getpid(), time.Now().UnixNano()%1e6)
@@ -222,6 +224,7 @@ func TestCancelKillsSteps(t *testing.T) {
 }
 
 func TestConcurrentBuildsOfTheSameSource(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	var wg sync.WaitGroup
@@ -247,6 +250,7 @@ func TestConcurrentBuildsOfTheSameSource(t *testing.T) {
 }
 
 func TestIdleEngineStops(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t), func(c *build.Config) { c.Idle = 10 * time.Millisecond })
 	s := source{"Dockerfile": "FROM busybox\nRUN head -c 16 /dev/urandom > /random\n"}

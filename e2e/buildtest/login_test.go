@@ -25,14 +25,13 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/need"
 )
 
 // TestBaseOfAPrivateRegistry builds on an image from a registry outside the rack that requires a login. It is not
 // parallel, because an environment variable tells the engine which certificates to trust.
 func TestBaseOfAPrivateRegistry(t *testing.T) {
-	if testing.Short() || os.Getuid() != 0 {
-		t.Skip("needs root and takes seconds")
-	}
+	need.Rack(t)
 	addr := privateRegistry(t)
 	b := newBuilder(t, newRack(t))
 	right := api.RegistryLogin{Server: addr, Username: user, Password: password}

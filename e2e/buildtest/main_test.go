@@ -30,6 +30,7 @@ import (
 	"slipway/agent/build"
 	"slipway/api"
 	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/need"
 	"slipway/server/registry"
 )
 
@@ -138,9 +139,7 @@ func (r *rack) config(root, cgroup string) build.Config {
 // newBuilder runs a builder until the test ends.
 func newBuilder(t *testing.T, r *rack, changes ...func(*build.Config)) *build.Builder {
 	t.Helper()
-	if testing.Short() || os.Getuid() != 0 {
-		t.Skip("needs root and takes seconds")
-	}
+	need.Containers(t)
 	config := r.config(buildRoot(t), cgroupName(t))
 	for _, change := range changes {
 		change(&config)

@@ -6,20 +6,18 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestBuildsBehindAProxy: a build gets its base image from a registry that only a proxy can reach. The test is not
 // parallel, because an environment variable names the proxy.
 func TestBuildsBehindAProxy(t *testing.T) {
-	if testing.Short() || os.Getuid() != 0 {
-		t.Skip("needs root and takes seconds")
-	}
+	need.Rack(t)
 	const registry = "registry.test"
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"slipway/agent/build"
+	"slipway/e2e/need"
 )
 
 // TestEditOfTheSameSizeIsSeen: a build notices an edit that changes neither the size nor the time of a file.
 func TestEditOfTheSameSizeIsSeen(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	for _, text := range []string{"one", "two", "one"} {
@@ -30,6 +32,7 @@ func TestEditOfTheSameSizeIsSeen(t *testing.T) {
 }
 
 func TestImagesHaveTheirOwnDockerignore(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	b := newBuilder(t, newRack(t))
 	j, out := job(source{
@@ -44,6 +47,7 @@ func TestImagesHaveTheirOwnDockerignore(t *testing.T) {
 // TestEditIsSeenAfterTheEngineDied: the engine dies when it has an edited file, but not yet all that follow. The next
 // build must not take the step with the old file from the cache.
 func TestEditIsSeenAfterTheEngineDied(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	var root string
 	b := newBuilder(t, newRack(t), func(c *build.Config) { root = c.Root })
@@ -75,7 +79,7 @@ func TestEditIsSeenAfterTheEngineDied(t *testing.T) {
 		return errors.New("the engine does not have the edit")
 	})
 	if err := <-ended; err == nil {
-		t.Skip("the build was over before the engine died")
+		t.Log("the build was over before the engine died")
 	} else if !strings.Contains(err.Error(), "the build engine ended") {
 		t.Errorf("the error does not name the cause: %v", err)
 	}

@@ -23,6 +23,7 @@ import (
 
 	identity "slipway/api/machine"
 	"slipway/e2e/bench"
+	"slipway/e2e/need"
 	"slipway/raftstore"
 	"slipway/server/auth"
 )
@@ -244,10 +245,7 @@ func (r *replicas) measure(clients int) measured {
 
 // TestReplicaProcess is one of the replicas above.
 func TestReplicaProcess(t *testing.T) {
-	dir := os.Getenv(replicaEnv)
-	if dir == "" {
-		t.Skip("the benchmark runs it")
-	}
+	dir := need.Parent(t, replicaEnv)
 	debug.SetGCPercent(200) // as in a server
 	open := openStore
 	if os.Getenv(plainEnv) != "" {

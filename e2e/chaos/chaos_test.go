@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 )
 
 var (
-	seedFlag   = flag.Uint64("seed", 0, "run this one seed instead of the usual ones")
-	faultsFlag = flag.Int("faults", 150, "faults in all")
+	seedFlag = flag.Uint64("seed", 0, "run this one seed instead of the usual ones")
 )
 
 const (
@@ -27,14 +27,11 @@ const (
 
 // TestReplicasUnderFaults checks that replicas keep all guarantees while faults happen, in virtual time.
 func TestReplicasUnderFaults(t *testing.T) {
+	need.Race(t)
 	seeds := []uint64{*seedFlag}
 	if *seedFlag == 0 {
-		racks := max(1, *faultsFlag/faultsPerSeed)
-		if testing.Short() {
-			racks = 1
-		}
 		seeds = nil
-		for s := range racks {
+		for s := range need.Size(1, 8) {
 			seeds = append(seeds, uint64(s)+1)
 		}
 	}

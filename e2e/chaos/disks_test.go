@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // diskSize is the size of a machine's file system. Its image only takes the space that was written.
@@ -175,9 +176,11 @@ func (d *disk) stall(r *rand.Rand, hold, each time.Duration) (end func() error, 
 // TestDisksDoWhatTheySay: after a loss of power, a disk has what was synced and nothing else. A full disk refuses
 // writes, and a frozen one delays them.
 func TestDisksDoWhatTheySay(t *testing.T) {
+	need.Root(t)
+	need.Program(t, "mkfs.ext4")
 	d, err := newDisk(filepath.Join(t.TempDir(), "disk"), filepath.Join(t.TempDir(), "disk.img"))
 	if err != nil {
-		t.Skip(err)
+		need.Missing(t, "a loop device: %v", err)
 	}
 	defer func() {
 		if err := d.close(); err != nil {

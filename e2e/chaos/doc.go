@@ -15,8 +15,7 @@
 //
 //	go test ./e2e/chaos                                 what CI runs
 //	go test ./e2e/chaos -run TestReplicas -args -seed 7 one seed
-//	go test ./e2e/chaos -args -faults 10000             for longer
-//	go test ./e2e/chaos -run TestServers -args -server-faults 5000
+//	make long RUN=UnderFaults                           for longer
 //
 // The seed determines the faults, the calls and their times, but not the order of goroutines, so a failure may need a
 // few runs to occur again. When a test fails, it prints the calls around the wrong result, and the path of an HTML

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -10,12 +9,11 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // settleMax is how long a rack of real servers may take until all works again.
 const settleMax = 2 * time.Minute
-
-var serverFaultsFlag = flag.Int("server-faults", 125, "faults of real servers")
 
 const (
 	callersAtOnce = 8
@@ -28,11 +26,13 @@ const (
 // them as the CLI does, through whichever server they meet; whoever follows the events sees each
 // change once and in order.
 func TestServersUnderFaults(t *testing.T) {
+	need.Rack(t)
+	faults := need.Size(125, 5000)
 	m := newMachines(t, 3)
 	run := newRun(m, max(1, *seedFlag))
 	again := fmt.Sprintf("-run TestServersUnderFaults -args -seed %d", run.seed)
-	for n := run.saboteur; n.total() < *serverFaultsFlag; {
-		if err := n.rage(min(serverFaultsPerEra, *serverFaultsFlag-n.total())); err != nil {
+	for n := run.saboteur; n.total() < faults; {
+		if err := n.rage(min(serverFaultsPerEra, faults-n.total())); err != nil {
 			t.Fatalf("%v\n%s", err, m.picture())
 		}
 		m.Settle()

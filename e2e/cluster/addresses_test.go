@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -19,10 +18,9 @@ import (
 	"slipway/api"
 	"slipway/e2e/bench"
 	"slipway/e2e/bind"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
-
-var floatingFlag = flag.Bool("floating", false, "test floating addresses and DNS records on a real rack")
 
 // lan is a rack of three nodes with the app shop, and a client on their Ethernet. All hosts also have IPv6.
 type lan struct {
@@ -70,7 +68,7 @@ func (r *lan) through(addr string) {
 	r.T.Helper()
 	c := r.browser(addr, 200*time.Millisecond)
 	c.Transport.(*http.Transport).DisableKeepAlives, c.Timeout = true, 500*time.Millisecond
-	if *floatingFlag { // nothing is measured, and the machine may be busy
+	if need.Size(false, true) { // nothing is measured, and the machine may be busy
 		c.Timeout = 10 * time.Second
 	}
 	r.Await("answer at "+addr, 30*time.Second, func() (string, bool) {
@@ -156,9 +154,7 @@ func (r *lan) refused(want string, args ...string) {
 }
 
 func TestAddresses(t *testing.T) {
-	if !*floatingFlag {
-		t.Skip("run: make floating")
-	}
+	need.Long(t)
 	r := startLAN(t)
 	const name = "*.apps." + bind.Zone
 	names := bind.Start(t, r.Servers()[0].Host, "5353", "*.apps 5 A 198.51.100.9")

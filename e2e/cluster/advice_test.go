@@ -18,18 +18,10 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 	"slipway/e2e/s3"
 )
-
-// aRecovery skips a test without -recoveries, and otherwise runs it beside the others.
-func aRecovery(t *testing.T) {
-	t.Helper()
-	if !*recoveries {
-		t.Skip("run it with -recoveries")
-	}
-	t.Parallel()
-}
 
 // troubleOf returns the trouble with a key, or one without a state, and what slipway status has printed.
 func (r *rack) troubleOf(key string) (api.Trouble, string) {
@@ -76,7 +68,8 @@ func (r *rack) advised(t api.Trouble) string {
 // TestAdviceAboutBackups: the commands of slipway status show why a backup is bad, and end the trouble once its cause
 // is gone.
 func TestAdviceAboutBackups(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := &rack{rig.Start(t, rig.Config{Place: rig.InOneProcess})}
 	r.BaseImages("postgres")
 	r.Must("deploy", r.source("resources:\n  database: {type: postgres, options: {version: 15, cpu: 50, mem: 128}}\n"), "-a", ledgerApp)
@@ -165,7 +158,8 @@ func startCertified(t *testing.T, life time.Duration) (c certified) {
 // TestAdviceAboutACertificate: a domain gets none, because it has no DNS record. The next command names the record,
 // and the advice gets the certificate at once.
 func TestAdviceAboutACertificate(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := startCertified(t, 0)
 	node := r.Nodes()[0]
 	missing := r.trouble("certificate/shop/"+shopHost, "missing")
@@ -179,7 +173,8 @@ func TestAdviceAboutACertificate(t *testing.T) {
 // TestAdviceAboutACertificateWithoutItsCA: nobody renews it, so it is late and then expires. The advice sets a CA again;
 // its flags lead to that of the test in the place of Let's Encrypt.
 func TestAdviceAboutACertificateWithoutItsCA(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := startCertified(t, time.Minute)
 	node := r.Nodes()[0]
 	missing := r.trouble("certificate/shop/"+shopHost, "missing")
@@ -221,7 +216,8 @@ func (r *rack) trusted(node *rig.Part, host string, roots *x509.CertPool) {
 // TestAdviceAfterANewAuthority: a restart of its agent gives a router certificates of the new authority, and interrupts
 // nothing.
 func TestAdviceAfterANewAuthority(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := start(t, "", 1, 1)
 	r.deploy("shop", 1)
 	node, host, before := r.Nodes()[0], "web.shop."+rig.Domain, r.only("shop", "")
@@ -250,7 +246,8 @@ func TestAdviceAfterANewAuthority(t *testing.T) {
 
 // TestAdviceAboutAnAgentThatCannotStart: the next command and the log of the agent both say why.
 func TestAdviceAboutAnAgentThatCannotStart(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := start(t, "", 1, 1)
 	node, key := r.Nodes()[0], "node/"+string(r.theNode().ID)
 	node.Stop()
@@ -273,7 +270,8 @@ func TestAdviceAboutAnAgentThatCannotStart(t *testing.T) {
 // node, what has waited starts. A restart of the agent lets processes reserve the new space. The disk is a tmpfs, because
 // to enlarge a mounted ext4 takes CAP_SYS_RESOURCE, which containers and sandboxes often lack.
 func TestAdviceAboutAFullDisk(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	disk, err := os.MkdirTemp("", "sld")
 	if err != nil {
 		t.Fatal(err)

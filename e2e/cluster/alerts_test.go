@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -16,10 +15,9 @@ import (
 	"slipway/api"
 	"slipway/e2e/edge/acmetest"
 	"slipway/e2e/mailbox"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
-
-var alerts = flag.Bool("alerts", false, "run TestEachTroubleIsToldOnce, which takes minutes")
 
 // mishap causes a trouble of one kind on a rack, and returns what ends it.
 type mishap struct {
@@ -38,9 +36,7 @@ func TestEachTroubleIsToldOnce(t *testing.T) {
 			t.Errorf("no rack has a trouble of the kind %s", kind)
 		}
 	}
-	if !*alerts {
-		t.Skip("run it with -alerts")
-	}
+	need.Long(t)
 	for _, s := range racks {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()

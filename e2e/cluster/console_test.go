@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
 // TestThePublishedConsole gets a certificate from a real ACME CA. Through the router, people can sign in, and reach
 // nothing else of the server.
 func TestThePublishedConsole(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := startCertified(t, 0)
 	node, host := r.Nodes()[0], "console."+rig.Domain

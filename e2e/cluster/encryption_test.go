@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os/exec"
 	"slices"
@@ -18,10 +17,9 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
-
-var encryption = flag.Bool("encryption", false, "run TestEncryption, which takes minutes")
 
 // confidential is what the app sends between nodes.
 const confidential = "the-password-of-a-customer"
@@ -29,9 +27,7 @@ const confidential = "the-password-of-a-customer"
 // TestEncryption switches a real rack on and off under an open connection, restarts its agents, and adds a node behind
 // NAT. A capture on the link of the app's node tells whether its text can be read.
 func TestEncryption(t *testing.T) {
-	if !*encryption {
-		t.Skip("run: make encryption")
-	}
+	need.Long(t)
 	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 2, Spares: 2})}
 	r.Must("deploy", r.Source("shop", `services:
   web: {build: ., port: 8000, scale: {count: 1, cpu: 50, memory: 32}}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -17,6 +18,7 @@ const copies = 6
 
 // TestFailuresThatNobodyNotices has one thing after another fail under the load of 50 clients.
 func TestFailuresThatNobodyNotices(t *testing.T) {
+	need.Rack(t)
 	r := start(t, "", 3, 3)
 	r.deploy("shop", copies)
 	r.complete("shop", copies)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -14,10 +13,9 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
-
-var isolate = flag.Bool("isolation", false, "run TestIsolation, which takes minutes")
 
 // isolated is a rack of two nodes, whose apps have a copy on each. They serve and call with the programs of busybox.
 type isolated struct {
@@ -47,9 +45,7 @@ balancers:
 
 // TestIsolation closes apps as users do, and tries each way to them with real clients.
 func TestIsolation(t *testing.T) {
-	if !*isolate {
-		t.Skip("run: make isolation")
-	}
+	need.Long(t)
 	r := &isolated{rack: &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 2, Spares: 1, Flags: []string{"--debug"}})}}
 	r.BaseImages("busybox", "postgres")
 	info, err := r.Client.Rack(t.Context())
@@ -316,13 +312,8 @@ func (r *isolated) newNode() {
 	})
 }
 
-var firewalls = flag.String("firewalls", "", "directory that scripts/firewalls.sh has filled")
-
 // otherFirewalls starts each on one node, applies what slipwayd check advises, and calls in all directions.
 func (r *isolated) otherFirewalls() {
-	if *firewalls == "" {
-		r.T.Skip("run: make isolation")
-	}
 	for _, f := range []struct{ name, start, reload, stop string }{
 		{"ufw", "ufw allow 4789/udp; ufw allow 80/tcp; ufw allow 443/tcp; ufw --force enable", "ufw reload", "ufw disable"},
 		{"firewalld", `mkdir /run/dbus; sed -i '/<user>/d' /run/bus.conf; dbus-daemon --config-file /run/bus.conf --fork --nopidfile --print-pid >/run/bus.pid
@@ -381,7 +372,7 @@ func (r *isolated) rootWithFirewalls(node *rig.Part) func(script string) string 
 		for dir in /var/lib /var/log /opt; do mount -t tmpfs tmpfs $dir; done
 		mount -o bind,ro /proc/sys/kernel /proc/sys/kernel
 		cp /usr/share/dbus-1/system.conf /run/bus.conf; sed -i 's#<includedir>system.d#<includedir>/usr/share/dbus-1/system.d#' /run/bus.conf
-		echo $$; exec cat`, *firewalls)
+		echo $$; exec cat`, need.Script(r.T, "firewalls.sh"))
 	stay, err := holder.StdinPipe()
 	r.must(err)
 	said, err := holder.StdoutPipe()

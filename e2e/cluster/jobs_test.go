@@ -2,23 +2,20 @@ package cluster
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
-
-var jobTasks = flag.Int("jobs", 0, "run a job with this many tasks while machines fail")
 
 // TestAJobOutlivesANodeAndTheLeader: a tenth of the tasks fail at first, while a node and the leader lose their power.
 // The logs on the nodes say what has really run.
 func TestAJobOutlivesANodeAndTheLeader(t *testing.T) {
-	if *jobTasks == 0 {
-		t.Skip("takes minutes; run: make jobs")
-	}
+	need.Long(t)
+	const tasks = 1000
 	r := start(t, "", 3, 3)
 	r.deploy("shop", 3)
 	r.complete("shop", 3)
@@ -26,7 +23,7 @@ func TestAJobOutlivesANodeAndTheLeader(t *testing.T) {
 	load.begun(r)
 	defer load.end()
 	var j api.JobInfo
-	out, err := r.CLI(t.Context(), "jobs", "run", r.Source("work", ""), "-a", "shop", "--tasks", fmt.Sprint(*jobTasks),
+	out, err := r.CLI(t.Context(), "jobs", "run", r.Source("work", ""), "-a", "shop", "--tasks", fmt.Sprint(tasks),
 		"--parallel", "9", "--tries", "2", "--cpu", "50", "--memory", "32", "--detach", "--json", "--", "task").Output()
 	if err != nil || json.Unmarshal(out, &j) != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -38,7 +35,7 @@ func TestAJobOutlivesANodeAndTheLeader(t *testing.T) {
 			return fmt.Sprintf("%+v, %v", j, err), err == nil && (j.Succeeded >= succeeded || j.Status.Ended())
 		})
 	}
-	reach(*jobTasks / 5)
+	reach(tasks / 5)
 	load.unharmed("a job")
 	node, leader := r.Nodes()[0], r.leader()
 	finished, lost := j.SucceededTasks, time.Now()
@@ -59,7 +56,7 @@ func TestAJobOutlivesANodeAndTheLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Settle()
-	reach(*jobTasks)
+	reach(tasks)
 	r.Must("jobs", "wait", string(id), "-a", "shop")
 	r.answers("shop")
 	load.unharmed("the loss of a node and the leader", node.Name())

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,9 +10,11 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 )
 
-var leaderLosses = flag.Int("leader-losses", 1, "how often the machine of the leader loses its power")
+// leaderLosses is how often the machine of the leader loses its power.
+func leaderLosses() int { return need.Size(1, 10) }
 
 // ticks is a timer for the ledger that takes a while, and then leaves a row. With the variable HOLD, its hook runs until
 // the table go has a row.
@@ -34,6 +35,7 @@ while [ -n "$HOLD" ] && [ "$(psql "$DATABASE_URL" -qAtc 'SELECT count(*) FROM go
 // TestTheLeaderLosesPower: the machine of the leader loses its power, again and again, while a client writes to a
 // database, a hook runs, and a timer is due each minute. Nothing on the other machines notices.
 func TestTheLeaderLosesPower(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t, "", 3, 3)
 	r.deploy("shop", 3)
@@ -49,7 +51,7 @@ func TestTheLeaderLosesPower(t *testing.T) {
 		before = r.lasting()
 		return fmt.Sprint(before), len(before) == 3+3 // the shop; the database, its client and the hook
 	})
-	for i := range *leaderLosses {
+	for i := range leaderLosses() {
 		r.Must("timers", "run", "tick", "-a", ledgerApp) // so that a run is on its way each time
 		leader, began := r.leader(), time.Now()
 		attached := r.sessions()
@@ -134,7 +136,7 @@ func (r *rack) timerRunsComplete() {
 		}
 		return nil
 	})
-	if err != nil || begun < *leaderLosses {
+	if err != nil || begun < leaderLosses() {
 		r.T.Fatalf("%d runs of the timer: %v", begun, err)
 	}
 	for i := 1; i < len(due); i++ {

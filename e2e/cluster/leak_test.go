@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -11,9 +10,8 @@ import (
 	"time"
 
 	"slipway/api/client"
+	"slipway/e2e/need"
 )
-
-var leakRounds = flag.Int("leak-rounds", 4, "the rounds of TestNothingLeaks")
 
 // leakCopies is how many copies start in each round, and are killed or asked to stop.
 const leakCopies = 12
@@ -21,6 +19,8 @@ const leakCopies = 12
 // TestNothingLeaks starts, stops and kills processes on one node, and compares what is left with what there was before.
 // With four rounds, a leak of each killed process, or of each stopped one, is twice the slack.
 func TestNothingLeaks(t *testing.T) {
+	need.Rack(t)
+	rounds := need.Size(4, 10)
 	r := start(t, "", 1, 1)
 	r.deploy("shop", leakCopies)
 	r.complete("shop", leakCopies)
@@ -35,7 +35,7 @@ func TestNothingLeaks(t *testing.T) {
 	}
 	none()
 	before := r.left()
-	for round := range *leakRounds {
+	for round := range rounds {
 		r.Must("scale", "web", "--count", fmt.Sprint(leakCopies), "-a", "shop")
 		r.complete("shop", leakCopies)
 		if round%2 == 1 { // half of them do not go willingly
@@ -68,7 +68,7 @@ func TestNothingLeaks(t *testing.T) {
 		}
 		return strings.Join(more, "\n"), len(more) == 0
 	})
-	t.Logf("%d processes later: %v, before: %v", *leakRounds*leakCopies, last, before)
+	t.Logf("%d processes later: %v, before: %v", rounds*leakCopies, last, before)
 }
 
 // idleMax is longer than any connection is kept for its next use: what has leaked stays longer.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -96,6 +97,7 @@ func (c *cloud) state() (int, error) {
 // TestAPoolGrows: a pool gets a machine when a deployment does not fit, and gives it back when the deployment is gone.
 // An app that uses the new machine meanwhile answers all the time.
 func TestAPoolGrows(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	c := &cloud{uses: map[string]*rig.Part{}}
 	var path string

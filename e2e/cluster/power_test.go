@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -10,14 +9,14 @@ import (
 	"time"
 
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
-
-var orders = flag.Int("power-failures", 2, "how often TestPowerFailure takes the power; it returns in another order each time")
 
 // TestPowerFailure: the power of all machines goes at once and comes back in any order. The apps
 // answer again, and nobody gave a command.
 func TestPowerFailure(t *testing.T) {
+	need.Rack(t)
 	r := start(t, "", 3, 3)
 	r.deploy("shop", copies)
 	r.complete("shop", copies)
@@ -25,7 +24,7 @@ func TestPowerFailure(t *testing.T) {
 	t.Logf("seed %d", seed)
 	chance := rand.New(rand.NewPCG(seed, 0))
 	parts := r.Parts()
-	for i := range *orders {
+	for i := range need.Size(2, 6) { // the power returns in another order each time
 		for _, p := range parts {
 			if err := p.PowerOff(); err != nil {
 				t.Fatal(err)
@@ -68,6 +67,7 @@ func (r *rack) answers(app string) {
 
 // TestADatabaseOutlivesAReboot: what a database has confirmed is there again when its node has lost its power.
 func TestADatabaseOutlivesAReboot(t *testing.T) {
+	need.Rack(t)
 	r := start(t, "", 1, 2)
 	r.BaseImages("postgres")
 	r.Must("rack", "resources", "create", "postgres", "--name", "store", "version=15", "cpu=50", "mem=128")

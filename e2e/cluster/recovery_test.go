@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,16 +12,16 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
 
-var recoveries = flag.Bool("recoveries", false, "run TestRecoveries, TestBackToTheLastRelease and TestAdvice…, which take minutes")
-
 // TestRecoveries does one damage after another to a rack, and types what docs/recover.md advises. After each, the app
 // has its file, and the rack takes changes.
 func TestRecoveries(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := &rack{rig.Start(t, rig.Config{Servers: 3, Nodes: 1, Spares: 1})}
 	r.notes()
 	for i, c := range []struct {
@@ -238,7 +237,8 @@ func (r *rack) restored() {
 // TestBackToTheLastRelease: after an upgrade is finished, the backup from before is restored with the old version, at
 // the address of the old server.
 func TestBackToTheLastRelease(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	present, released := programs.Need(t), programs.LastRelease().Programs(t)
 	r := start(t, released, 1, 1)
 	r.notes()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -152,6 +153,7 @@ func (r *rack) follow(awaited string) (typed []string) {
 // TestADatabaseComesBackAfterItsNodeIsLost: the commands of `slipway status` bring it back under its name, with all
 // that its archive has, and the app never sees an empty one. Restores that fail before change nothing.
 func TestADatabaseComesBackAfterItsNodeIsLost(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t, "", 3, 3)
 	r.BaseImages("postgres")
@@ -235,6 +237,7 @@ func (r *rack) dataDirs(node *rig.Part) []string {
 // TestADatabaseComesBackOnItsOnlyNode: from a first start that was cut off, a damaged page, a mistaken restore, a
 // load that fails, and a disk that is not mounted.
 func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
+	need.Rack(t)
 	r := start(t, "", 1, 1)
 	r.BaseImages("postgres")
 	node, src := r.Nodes()[0], r.source(numberedRows+files)

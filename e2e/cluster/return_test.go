@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/machine"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -80,6 +81,7 @@ func (r *rack) theNode() api.Node {
 // TestMachinesReturnAfterTheirCertificatesHaveExpired: everything is off until no certificate is valid. The servers
 // need no help. The node joins again, as the same node and with its volume.
 func TestMachinesReturnAfterTheirCertificatesHaveExpired(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := &rack{rig.Start(t, rig.Config{Servers: 3, Nodes: 1,
 		Prepare: func(*rig.Rack) []string { return []string{"--certificate-life", "30s"} }})}
@@ -111,6 +113,7 @@ func TestMachinesReturnAfterTheirCertificatesHaveExpired(t *testing.T) {
 // TestACopyOfANodesDisk: a second machine that starts from it is refused, also when the first has failed, until the
 // operator does one of the two things that it says. A reboot is not taken for that.
 func TestACopyOfANodesDisk(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Spares: 1})}
 	r.notes()

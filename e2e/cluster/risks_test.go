@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -22,9 +23,7 @@ const exposed = numberedRows + files + `  spread:
 
 // TestRisksComeTrue takes the power of the node with a volume, and compares what happens with what was predicted.
 func TestRisksComeTrue(t *testing.T) {
-	if !*recoveries {
-		t.Skip("takes minutes; run it with -args -recoveries")
-	}
+	need.Long(t)
 	r := start(t, "", 1, 2)
 	r.BaseImages("postgres")
 	r.Must("deploy", r.source(exposed), "-a", ledgerApp)

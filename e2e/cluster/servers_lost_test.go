@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -35,7 +36,8 @@ func (r *rack) cp(paths ...string) {
 // TestAdviceForTheOnlyServer: it loses its keyring. Then it is lost with its node, so that no machine has the images:
 // once with a copy of its directories registry and sources, and once without.
 func TestAdviceForTheOnlyServer(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := start(t, "", 1, 1)
 	server, node, saved := r.Servers()[0], r.Nodes()[0], t.TempDir()
 	r.BaseImages("redis")
@@ -102,7 +104,8 @@ func (r *rack) newestEntry(s *rig.Part) []int {
 
 // TestAdviceForTwoSurvivorsOfFive: one has missed the last changes. The other has them, and has been restarted since.
 func TestAdviceForTwoSurvivorsOfFive(t *testing.T) {
-	aRecovery(t)
+	need.Long(t)
+	t.Parallel()
 	r := start(t, "", 5, 0)
 	leader := r.leader()
 	others := slices.DeleteFunc(slices.Clone(r.Servers()), func(p *rig.Part) bool { return p == leader })

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,9 +8,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
-var nfsTools = flag.String("nfs", "", "directory into which NFS-Ganesha and libnfs are unpacked")
+// nfsTools returns the directory into which NFS-Ganesha and libnfs are unpacked.
+func (r shared) nfsTools() string {
+	return need.Unpacked(r.T, "nfs-ganesha", "nfs-ganesha-mem", "libnfs-utils", "libnfs13")
+}
 
 // sends gives a database of blog some bytes from a process, as printf writes them, and returns the answer.
 func (r shared) sends(from api.ProcessInfo, resource, text string) string {
@@ -76,23 +79,24 @@ EXPORT {
 // startNFS starts an NFS server on the host of the rack's server, which exports /blue to the nodes. It returns the URL
 // of a file there that has a text, and the directory of the libraries.
 func (r shared) startNFS(text string) (url, lib string) {
-	found, _ := filepath.Glob(filepath.Join(*nfsTools, "usr/lib/*/libnfs.so.*"))
+	tools := r.nfsTools()
+	found, _ := filepath.Glob(filepath.Join(tools, "usr/lib/*/libnfs.so.*"))
 	if len(found) == 0 {
-		r.T.Fatal("there is no NFS server; run: make teams")
+		r.T.Fatal("the packages of NFS have no libnfs")
 	}
 	host, dir, nodes := r.Servers()[0].Host, r.T.TempDir(), r.Nodes()
 	lib, url = filepath.Dir(found[0]), "nfs://"+host.Addr().String()+"/blue/orders?version=4"
-	path := fmt.Sprintf("LD_LIBRARY_PATH=%s:%[2]s/usr/lib/ganesha:%[2]s/usr/lib:%[2]s/lib/%s", lib, *nfsTools, filepath.Base(lib))
+	path := fmt.Sprintf("LD_LIBRARY_PATH=%s:%[2]s/usr/lib/ganesha:%[2]s/usr/lib:%[2]s/lib/%s", lib, tools, filepath.Base(lib))
 	r.must(os.WriteFile(dir+"/conf", fmt.Appendf(nil, ganesha, lib+"/ganesha", dir, nodes[0].Host.Addr(), nodes[1].Host.Addr()), 0o600))
 	r.must(os.WriteFile(dir+"/orders", []byte(text), 0o644))
-	server := host.Command(r.T.Context(), "env", path, *nfsTools+"/usr/bin/ganesha.nfsd", "-F", "-f", dir+"/conf", "-L", dir+"/log", "-p", dir+"/pid")
+	server := host.Command(r.T.Context(), "env", path, tools+"/usr/bin/ganesha.nfsd", "-F", "-f", dir+"/conf", "-L", dir+"/log", "-p", dir+"/pid")
 	r.must(server.Start())
 	r.T.Cleanup(func() { server.Wait() })
 	r.Await("the NFS server", time.Minute, func() (string, bool) {
 		log, _ := os.ReadFile(dir + "/log")
 		return string(log), strings.Contains(string(log), "SERVER INITIALIZED")
 	})
-	if out, err := nodes[0].Host.Command(r.T.Context(), "env", path, *nfsTools+"/usr/bin/nfs-cp", dir+"/orders", url).CombinedOutput(); err != nil {
+	if out, err := nodes[0].Host.Command(r.T.Context(), "env", path, tools+"/usr/bin/nfs-cp", dir+"/orders", url).CombinedOutput(); err != nil {
 		r.T.Fatalf("nfs-cp: %v\n%s", err, out)
 	}
 	return url, lib
@@ -109,7 +113,7 @@ func (r shared) nfs() {
 		"no NFS directory of team red")
 
 	dir := r.source("reader", "services:\n  web:"+strings.Replace(serves, "image: busybox", "build: .", 1))
-	for name, from := range map[string]string{"nfs-cat": *nfsTools + "/usr/bin", "libnfs.so.13": lib} {
+	for name, from := range map[string]string{"nfs-cat": r.nfsTools() + "/usr/bin", "libnfs.so.13": lib} {
 		content, err := os.ReadFile(filepath.Join(from, name))
 		r.must(err)
 		r.must(os.WriteFile(filepath.Join(dir, name), content, 0o755))

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,10 +11,9 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
-
-var shareRack = flag.Bool("teams", false, "run TestTeams, which takes minutes")
 
 // shared is a rack of two nodes. Team red tries to harm team blue, whose app blog must keep its processes and its
 // data.
@@ -26,9 +24,7 @@ type shared struct {
 
 // TestTeams tries each way in which one team could harm another.
 func TestTeams(t *testing.T) {
-	if !*shareRack {
-		t.Skip("run: make teams")
-	}
+	need.Long(t)
 	data := []string{t.TempDir(), smallDisk(t), t.TempDir()}
 	r := shared{&isolated{rack: &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 2, Data: data})}}, map[string]string{}}
 	r.BaseImages("busybox", "postgres", "redis", "memcached")

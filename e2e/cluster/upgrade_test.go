@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 	"slipway/raftstore/state"
@@ -21,6 +22,7 @@ const presentVersion = "dev"
 // TestUpgrade takes a rack of the last release to the present one, and on to the next, in part back,
 // and there again, machine by machine and under load: no request fails, and no process is touched by it.
 func TestUpgrade(t *testing.T) {
+	need.Rack(t)
 	present, next, released := programs.Need(t), programs.Next(t), programs.LastRelease().Programs(t)
 	r := start(t, released, 3, 3)
 	r.Tools = present

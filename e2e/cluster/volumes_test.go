@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,10 +16,9 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
-
-var volumes = flag.Bool("volumes", false, "run TestVolumesLeaveTheirNode, which takes minutes")
 
 // notes is a service for the ledger that adds the query of each request to an SQLite database in its volume.
 const notes = `  notes:
@@ -35,10 +33,7 @@ const notes = `  notes:
 
 // notesFiles returns the files of the ledger's image. It has the sqlite3 of this machine, with its libraries.
 func notesFiles(t *testing.T) map[string]string {
-	program, err := exec.LookPath("sqlite3")
-	if err != nil {
-		t.Skip("install sqlite3")
-	}
+	program := need.Path(t, "sqlite3")
 	needed, err := exec.Command("ldd", program).Output()
 	if err != nil {
 		t.Fatal(err)
@@ -108,9 +103,7 @@ func (r *rack) countNotes() (n int) {
 // those to the database in its stated pause, and none is lost. Then the next node is lost, and the volume comes back from
 // a backup that was made under load.
 func TestVolumesLeaveTheirNode(t *testing.T) {
-	if !*volumes {
-		t.Skip("run: make data")
-	}
+	need.Long(t)
 	r := start(t, "", 1, 3)
 	first, second, third := r.Nodes()[0], r.Nodes()[1], r.Nodes()[2]
 	slip := func(command string) string {

@@ -4,12 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"slipway/e2e/need"
 	"slipway/manifest/tools"
 )
 
 // TestBetween: data go to a database elsewhere and come from there, where the user is no superuser and objects have other
 // owners. An export that fails replaces nothing.
 func TestBetween(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for kind, c := range map[string]struct{ url, prepare, far, row string }{
 		"postgres": {

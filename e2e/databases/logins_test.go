@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/manifest"
 	"slipway/server/backups"
 )
@@ -39,6 +40,7 @@ func (s *server) accepts(all []api.ResourceLogin, logins ...api.ResourceLogin) {
 
 // TestLogins: a server accepts the logins that it was given last, and the rack's commands work with each of them.
 func TestLogins(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for kind, content := range map[string]string{
 		"postgres": "CREATE TABLE t (a int); ALTER ROLE app SET work_mem TO '7MB'", "mariadb": "CREATE TABLE t (a int)", "redis": "SET a 1",
@@ -82,6 +84,7 @@ func TestLogins(t *testing.T) {
 
 // TestLoginsNeedTrust: where the rack needs a password itself, it must not take that away.
 func TestLoginsNeedTrust(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "postgres")
 	s.must(`sed -i '/127.0.0.1/s/trust/scram-sha-256/' "$PGDATA/pg_hba.conf" && su postgres -c 'pg_ctl reload'
@@ -92,6 +95,7 @@ func TestLoginsNeedTrust(t *testing.T) {
 
 // TestUpgradeCopiesAll: an upgrade refuses what it would lose, and notices rows that did not arrive.
 func TestUpgradeCopiesAll(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for kind, c := range map[string]struct{ obstacle, words, remove string }{
 		"postgres": {"CREATE DATABASE shut ALLOW_CONNECTIONS false", "database shut accepts no connections", "DROP DATABASE shut"},

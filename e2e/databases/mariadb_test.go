@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // store has what a dump of the app's database alone would lose. Root loads it.
@@ -39,6 +40,7 @@ func (s *server) hasStore(queued bool) {
 
 // TestMariaDBBackupIsWhole: all databases come back with accounts and grants, wherever they are restored.
 func TestMariaDBBackupIsWhole(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "mariadb")
 	s.must(s.tools.Console, store)
@@ -80,6 +82,7 @@ func TestMariaDBBackupIsWhole(t *testing.T) {
 // TestMariaDBLargeValues: an export has values above the limit of the client. A server elsewhere keeps its own limit, so
 // data that could not be loaded there again are not touched.
 func TestMariaDBLargeValues(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "mariadb")
 	s.must(s.tools.Console, "SET GLOBAL max_allowed_packet = 32 << 20")
@@ -96,6 +99,7 @@ func TestMariaDBLargeValues(t *testing.T) {
 
 // TestMariaDBProofSeesValues: a backup that loads without an error, but not with its values, is damaged.
 func TestMariaDBProofSeesValues(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "mariadb")
 	s.sql("CREATE TABLE a (name varchar(20)); INSERT INTO a VALUES ('a long name')")
@@ -111,6 +115,7 @@ const foreign = "-- MySQL dump 10.13\nCREATE DATABASE shop;\nUSE `shop`;\n" +
 
 // TestMariaDBImports: dumps of other servers end up in the database of the app, and belong to its user.
 func TestMariaDBImports(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "mariadb")
 	broken := strings.Replace(foreign, "DROP VIEW", "DROP VEIW", 1)
@@ -139,6 +144,7 @@ func TestMariaDBImports(t *testing.T) {
 // TestMariaDBKilledImport: an empty database stays empty, and the data of another are in the volume, from where they can be
 // imported.
 func TestMariaDBKilledImport(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "mariadb")
 	killed := func(dump string) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // shop has what a dump of the app's database alone would lose.
@@ -50,6 +51,7 @@ const shopAnswers = "t|f|f|t\nEurope/Paris\n\"$user\", public, \"a, \"\"b\"\n1.5
 
 // TestPostgresBackupIsWhole: all databases come back with roles, grants and settings, wherever they are restored.
 func TestPostgresBackupIsWhole(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "postgres")
 	s.hasOthers("")
@@ -78,6 +80,7 @@ func TestPostgresBackupIsWhole(t *testing.T) {
 
 // TestPostgresBackupIsSQL: a downloaded backup loads with psql, and says what it leaves out.
 func TestPostgresBackupIsSQL(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "postgres")
 	s.sql(`CREATE TABLE a AS SELECT 1 n; ALTER SYSTEM SET max_connections = 50; CREATE DATABASE closed ALLOW_CONNECTIONS false;
@@ -92,6 +95,7 @@ func TestPostgresBackupIsSQL(t *testing.T) {
 
 // TestPostgresFailedRestoreChangesNothing: also not the roles, which cannot be loaded beside the old ones.
 func TestPostgresFailedRestoreChangesNothing(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := start(t, "postgres")
 	s.sql(`CREATE ROLE reader LOGIN; CREATE ROLE gone; CREATE TABLE a AS SELECT 1 n; CREATE DATABASE queue;` + "\n\\c queue\n" +
@@ -113,6 +117,7 @@ func TestPostgresFailedRestoreChangesNothing(t *testing.T) {
 // TestPostgresOlderBackups: a dump of the app's database alone is proved and restored, also one that names a role or has
 // what the image creates. The database keeps its settings, and the others stay.
 func TestPostgresOlderBackups(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	const ofImage = "CREATE SCHEMA tiger; CREATE EXTENSION citext SCHEMA tiger;"
 	s := start(t, "postgres")
@@ -135,6 +140,7 @@ func TestPostgresOlderBackups(t *testing.T) {
 
 // TestARackAtFaultDamagesNoBackup: a full disk or a killed server say nothing about a backup.
 func TestARackAtFaultDamagesNoBackup(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for kind, rows := range map[string]string{
 		"postgres": "CREATE TABLE a AS SELECT n, md5(n::text) FROM generate_series(1, 100000) n",
@@ -164,6 +170,7 @@ func TestARackAtFaultDamagesNoBackup(t *testing.T) {
 
 // TestPostgresImports: dumps of other servers work here, and one that fails leaves nothing.
 func TestPostgresImports(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	source := start(t, "postgres")
 	source.sql(`CREATE ROLE u7; CREATE SCHEMA heroku_ext; CREATE EXTENSION citext SCHEMA heroku_ext;
@@ -197,6 +204,7 @@ GRANT x;'`)
 
 // TestPostgresImportsManyTables: more objects than one transaction can lock are loaded beside an empty database.
 func TestPostgresImportsManyTables(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	small := variant{options: "settings: max_locks_per_transaction=10 max_connections=10"}
 	small.first = initialised(t, "postgres")

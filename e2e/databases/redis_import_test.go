@@ -3,12 +3,15 @@ package databases
 import (
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 const quickRedis = "settings: repl-diskless-sync-delay=0"
 
 // TestRedisImport: the keys of a dump replace those with their names, and a dump that is refused changes nothing.
 func TestRedisImport(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	from := startAs(t, "redis", variant{options: quickRedis})
 	from.sql(`SET a new

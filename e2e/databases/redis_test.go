@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestRedisProof: the keys are those of the dump, whatever changes meanwhile, and a wrong byte is found.
 func TestRedisProof(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := startAs(t, "redis", variant{options: "settings: repl-diskless-sync-delay=0"})
 	start(t, "redis").judges(s.backup(), api.BackupProved, "")
@@ -28,6 +30,7 @@ func TestRedisProof(t *testing.T) {
 
 // TestRedisRestoreReachesTheDisk: a server that has the data only in its memory would start empty.
 func TestRedisRestoreReachesTheDisk(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	s := startAs(t, "redis", variant{options: "settings: repl-diskless-sync-delay=0"})
 	s.must("head -c 1000000 /dev/urandom | redis-cli -x set a", "")
@@ -47,10 +50,9 @@ func TestRedisRestoreReachesTheDisk(t *testing.T) {
 
 // TestRedisProofWithAModule: only a server with the module reads a dump with its data.
 func TestRedisProofWithAModule(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
-	if _, err := exec.LookPath("cc"); err != nil {
-		t.Skip("needs a C compiler")
-	}
+	need.Program(t, "gcc")
 	withModule := func() *server {
 		s := startAs(t, "redis", variant{options: "settings: repl-diskless-sync-delay=0 enable-module-command=yes"})
 		cc := exec.Command("cc", "-shared", "-fPIC", "-nostdlib", "-o", "/proc/"+s.pid+"/root/tmp/mark.so", "testdata/module.c")

@@ -11,18 +11,21 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
-var (
-	schemas = flag.Int("schemas", 4, "how many schemas to generate")
-	from    = flag.Int("from", 1, "the seed of the first schema")
-)
+var only = flag.Int("seed", 0, "generate the schema of this one seed instead of the usual ones")
 
 // TestSchemas: a backup is proved if and only if a restore gives a server with an equal dump. pg_dumpall is the judge,
 // and the generator knows beforehand which schemas cannot be restored.
 func TestSchemas(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
-	for seed := *from; seed < *from+*schemas; seed++ {
+	first, last := 1, need.Size(4, 200)
+	if *only != 0 {
+		first, last = *only, *only
+	}
+	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			g := generate(seed)
@@ -43,7 +46,7 @@ func TestSchemas(t *testing.T) {
 			t.Logf("%s, %d tables with %d rows; flaw: %q", b.Status, b.Tables, b.Rows, g.flaw)
 			status := map[bool]api.BackupStatus{true: api.BackupProved, false: api.BackupDamaged}[difference == ""]
 			if b.Status != status || (difference == "") != (g.flaw == "") || !strings.Contains(b.Message, g.flaw) {
-				t.Errorf("the backup is %s (%s); the flaw is %q; the restore differs by %q; repeat with -args -from %d -schemas 1",
+				t.Errorf("the backup is %s (%s); the flaw is %q; the restore differs by %q; repeat with -args -seed %d",
 					b.Status, b.Message, g.flaw, difference, seed)
 			}
 		})

@@ -21,6 +21,7 @@ import (
 	"slipway/api"
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/manifest"
 	"slipway/server/backups"
@@ -83,7 +84,9 @@ shift 2
 ip link set lo up
 ip address add 192.0.2.1/32 dev lo
 for d in dev tmp run var data home; do mount -t tmpfs -o mode=1777 tmpfs "$root/$d"; done
-cp -a /dev/null /dev/zero /dev/urandom "$root/dev"
+mknod -m 666 "$root/dev/null" c 1 3
+mknod -m 666 "$root/dev/zero" c 1 5
+mknod -m 666 "$root/dev/urandom" c 1 9
 mkdir -m 1777 "$root/dev/shm"
 ln -s /proc/self/fd/2 "$root/dev/stderr"
 mount -t proc proc "$root/proc"
@@ -140,9 +143,8 @@ func initialised(t *testing.T, kind string) (dir string) {
 
 func startAs(t *testing.T, kind string, v variant) *server {
 	t.Helper()
-	if os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root, and starts real databases")
-	}
+	need.Root(t)
+	need.Program(t, "ip")
 	img, err := unpacked[kind]()
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +198,8 @@ func (s *server) boot(args []string) {
 		_ = cmd.Wait() // read fails at the end of the input
 	})
 	s.t.Cleanup(func() {
-		if s.stop(); s.t.Failed() && testing.Verbose() {
+		s.stop()
+		if s.t.Failed() {
 			s.t.Logf("the log of %s ends with:\n%s", s.kind, said())
 		}
 	})

@@ -3,10 +3,8 @@ package edge
 import (
 	"bufio"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,24 +12,21 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 	"slipway/e2e/rig"
 )
 
 const (
 	drainLimit = 4 * time.Second
-	rollsShort = 3
 )
-
-var rolls = flag.Int("rolls", rollsShort, "how often TestBalancers deploys; with more, also redis")
 
 // TestBalancers: clients reach a service over TCP and UDP while it is deployed several times, and in a long run redis
 // too. No connection is refused, or cut before the drain limit. Every datagram is answered, except those on their way
 // when a session ends.
 func TestBalancers(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Rack(t)
+	rolls, withRedis := need.Size(3, 10), need.Size(false, true)
 	free := ports.For(t, 2)
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	manifest := fmt.Sprintf(`services:
@@ -46,7 +41,7 @@ balancers:
   move: {service: game, ports: {%[2]d: {port: 7000, protocol: UDP}}}
 `, int(drainLimit.Seconds()), free[0])
 	questions := map[string]string{fmt.Sprint("127.0.0.1:", free[0]): "x"}
-	if *rolls > rollsShort {
+	if withRedis {
 		r.BaseImages("redis")
 		cache := fmt.Sprintf("  cache:\n    image: redis\n    environment: [ROLL=0]\n    drain: %d\n    scale: {count: 2, cpu: 50, memory: 64}\n", int(drainLimit.Seconds()))
 		manifest = strings.Replace(manifest, "balancers:\n", fmt.Sprintf("%sbalancers:\n  keep: {service: cache, ports: {%d: 6379}}\n", cache, free[1]), 1)
@@ -66,7 +61,7 @@ balancers:
 		}
 		clients.Go(func() { shoot(t, addr, stop, &datagrams, &lost) })
 	}
-	for i := range *rolls {
+	for i := range rolls {
 		rolled.Store(time.Now().UnixNano())
 		r.Must("env", "set", fmt.Sprint("ROLL=", i+1), "-a", "arena", "--promote")
 	}
@@ -78,7 +73,7 @@ balancers:
 	clients.Wait()
 	t.Logf("%d connections, %d datagrams, %d without an answer", connections.Load(), datagrams.Load(), lost.Load())
 	// Each of three clients may lose one datagram for each copy that stops.
-	if lost.Load() > int64(3*2**rolls) || datagrams.Load() < 100 {
+	if lost.Load() > int64(3*2*rolls) || datagrams.Load() < 100 {
 		t.Errorf("%d of %d datagrams got no answer", lost.Load(), datagrams.Load())
 	}
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -25,9 +26,7 @@ const (
 // TestCertificate: an operator names an authority once. Then an app answers at its domain, at the address that its
 // deployment prints and at the domain of a customer, with certificates that clients trust.
 func TestCertificate(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Rack(t)
 	dns := acmetest.NewDNS(t)
 	names := []string{host, "web.shop.rack.test", "www.customer.test"}
 	for _, name := range append(names, "slipway-check.rack.test") {

@@ -6,12 +6,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -21,9 +21,7 @@ const waiting = 40
 // TestDomains: an old name leads to the new one. Requests that come while the app is paused all succeed after it, and
 // visitors see the maintenance page if the operator shows one.
 func TestDomains(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Rack(t)
 	dns := acmetest.NewDNS(t)
 	dns.Set(host, "127.0.0.1")
 	dns.Set("old.shop.test", "192.0.2.7") // nobody connects to it

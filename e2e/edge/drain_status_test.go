@@ -6,21 +6,19 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
 // TestStatusOfDrains: slipway status tells of a drain with a wrong password, and of one whose lines are refused. When
 // the first is added again with the right password, as the docs advise, all lines arrive that have waited.
 func TestStatusOfDrains(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Rack(t)
 	const lines = 2500
 	var arrived atomic.Int64
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

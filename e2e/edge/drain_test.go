@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -16,18 +15,16 @@ import (
 	"slipway/agent/logs"
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
 
-var lasts = flag.Duration("lasts", 10*time.Second, "how long TestLinesSurviveRestarts lets both sides restart")
-
 // TestLinesSurviveRestarts: while a process writes, the syslog server is killed and the drains of the node restart. Every
 // line arrives, with its number. Few come again: some 3,000 after each kill.
 func TestLinesSurviveRestarts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs rsyslogd and time")
-	}
+	need.Time(t)
+	lasts := need.Size(10*time.Second, 10*time.Minute)
 	s := newSyslog(t)
 	store, err := logs.Open(t.TempDir())
 	if err != nil {
@@ -63,7 +60,7 @@ func TestLinesSurviveRestarts(t *testing.T) {
 		return fmt.Sprintf("%d lines", len(got)), len(got) > 0
 	})
 	faults := 0
-	for began := time.Now(); faults < 2 || time.Since(began) < *lasts; faults++ {
+	for began := time.Now(); faults < 2 || time.Since(began) < lasts; faults++ {
 		time.Sleep(time.Second) // lets lines flow before each fault
 		s.kill()
 		time.Sleep(time.Second) // the receiver is away for a while
@@ -134,9 +131,7 @@ func writeLines(store *logs.Store, sliplog string, process api.ProcessID, lines 
 // TestDrain: a drain sends every line of an app to a syslog server once. While that server and the agent restart, no line
 // is lost, and those that come twice have the same number.
 func TestDrain(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Rack(t)
 	s := newSyslog(t)
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	r.Must("apps", "create", "shop")

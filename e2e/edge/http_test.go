@@ -13,15 +13,14 @@ import (
 	"time"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
 // TestHTTP: what a manifest says under http acts: passwords from the environment, request IDs, a log of requests among
 // the lines of the app, and an error page from the source.
 func TestHTTP(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Rack(t)
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	r.Must("apps", "create", "shop")
 	dir := r.Source("shop", "services:\n  web:\n    build: .\n    port: 3000\n    health: /check\n    tls: {redirect: false}\n"+

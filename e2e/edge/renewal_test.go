@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -21,9 +22,7 @@ import (
 // killed when the authority gets the order. The next one continues, all routers get the new certificate, and no request
 // fails.
 func TestRenewalWhileTheLeaderChanges(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Rack(t)
 	var authority *acmetest.Authority
 	asked := make(chan struct{}, 100) // more than there are orders
 	r := rig.Start(t, rig.Config{Servers: 3, Nodes: 3, Prepare: func(r *rig.Rack) []string {

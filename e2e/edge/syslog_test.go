@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
 
@@ -50,13 +51,7 @@ action(type="omfile" file="%[1]s/lines" template="line")
 
 func (s *syslog) start() {
 	s.t.Helper()
-	path, err := exec.LookPath("rsyslogd")
-	if err != nil {
-		path = "/usr/sbin/rsyslogd"
-	}
-	if _, err := os.Stat(path); err != nil {
-		s.t.Skip("needs rsyslogd; install it with scripts/install.sh rsyslogd")
-	}
+	path := need.Path(s.t, "rsyslogd")
 	s.cmd = exec.Command(path, "-n", "-f", filepath.Join(s.dir, "conf"), "-i", filepath.Join(s.dir, "pid"))
 	s.cmd.Stderr = os.Stderr
 	if err := s.cmd.Start(); err != nil {

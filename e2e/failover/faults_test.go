@@ -11,15 +11,11 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
-var (
-	from  = flag.Int("from", 0, "the first seed")
-	seeds = flag.Int("faults", 3, "how many faults, each from the next seed")
-	racks = flag.Int("racks", 1, "on how many racks at once")
-	all   = flag.Bool("all", false, "run the long tests too")
-)
+var only = flag.Int("seed", -1, "cause the fault of this one seed instead of the usual ones")
 
 // scene is a database that is whole, before a fault.
 type scene struct {
@@ -49,14 +45,19 @@ var faults = []struct {
 	{"the primary reaches the servers, but no standby", (*scene).cutFromStandbys},
 }
 
-// TestFaults breaks a rack again and again. To repeat a seed: -args -from N -faults 1.
+// TestFaults breaks a rack again and again. To repeat a seed: -args -seed N.
 func TestFaults(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
-	for i := range *racks {
+	from, seeds, racks := 0, need.Size(3, 200), need.Size(1, 5)
+	if *only >= 0 {
+		from, seeds, racks = *only, 1, 1
+	}
+	for i := range racks {
 		t.Run(fmt.Sprint("rack ", i+1), func(t *testing.T) {
 			t.Parallel()
 			r := start(t, 3, 3, "mem: 128, durable: true")
-			for seed := *from + i**seeds / *racks; seed < *from + (i+1)**seeds / *racks; seed++ {
+			for seed := from + i*seeds/racks; seed < from+(i+1)*seeds/racks; seed++ {
 				r.suffer(seed)
 			}
 			r.restoreLatest()

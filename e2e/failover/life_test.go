@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -40,16 +41,10 @@ func (r *rack) restart(before api.VolumeStatus) {
 	}
 }
 
-// long skips a test that is not part of the short form.
-func long(t *testing.T) {
-	if t.Parallel(); !*all {
-		t.Skip("make failover runs it")
-	}
-}
-
 // TestADatabaseGainsStandbys: one that runs gets them without a restart, a change is a switch, and a change that does not
 // work never reaches the primary.
 func TestADatabaseGainsStandbys(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t, 1, 3, "mem: 128")
 	started := r.query("SELECT pg_postmaster_start_time()")
@@ -94,7 +89,8 @@ func TestADatabaseGainsStandbys(t *testing.T) {
 
 // TestTheAdviceForALostPrimary: with two copies, the primary goes on alone and is then lost for good.
 func TestTheAdviceForALostPrimary(t *testing.T) {
-	long(t)
+	need.Long(t)
+	t.Parallel()
 	r := start(t, 1, 2, "mem: 128, durable: true, settings: max_connections=12")
 	v := r.whole(2)
 	r.says("status", "database has 2 of 3 copies", "each copy needs a node of its own")
@@ -127,7 +123,8 @@ func TestTheAdviceForALostPrimary(t *testing.T) {
 
 // TestCopiesLeaveTheirNodes: by a drain, by a move, and when the manifest asks for fewer.
 func TestCopiesLeaveTheirNodes(t *testing.T) {
-	long(t)
+	need.Long(t)
+	t.Parallel()
 	r := start(t, 1, 4, "mem: 128, durable: true")
 	on := func(v api.VolumeStatus, node *rig.Part) bool {
 		return v.Current.NodeName == node.Name() ||
@@ -164,7 +161,8 @@ func TestCopiesLeaveTheirNodes(t *testing.T) {
 
 // TestAStandbyThatCannotFollowIsClonedAnew: the primary has removed the WAL that it needs.
 func TestAStandbyThatCannotFollowIsClonedAnew(t *testing.T) {
-	long(t)
+	need.Long(t)
+	t.Parallel()
 	r := start(t, 1, 3, "mem: 128, storage: 1, durable: true, settings: max_wal_size=32MB")
 	v := r.whole(3)
 	primary, behind := r.node(v.Current.NodeName), r.node(v.Standbys[0].NodeName)
@@ -184,7 +182,8 @@ func TestAStandbyThatCannotFollowIsClonedAnew(t *testing.T) {
 
 // TestTheDiskOfAStandbyFills: commits go on, the rack says why a copy is missing, and it returns when there is room.
 func TestTheDiskOfAStandbyFills(t *testing.T) {
-	long(t)
+	need.Long(t)
+	t.Parallel()
 	disks := []string{t.TempDir()}
 	for range 3 {
 		disk, err := os.MkdirTemp("", "sld")

@@ -22,6 +22,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/e2e/need"
 )
 
 // messengerEnv names the directory with the certificate of a messenger that runs in a process of its own.
@@ -181,10 +182,7 @@ func (m *messenger) store(files []*os.File, done <-chan struct{}) error {
 
 // TestMessenger is the process with the messenger.
 func TestMessenger(t *testing.T) {
-	dir := os.Getenv(messengerEnv)
-	if dir == "" {
-		t.Skip("the benchmark runs it")
-	}
+	dir := need.Parent(t, messengerEnv)
 	self, err := machine.Open(dir)
 	if err != nil {
 		t.Fatal(err)

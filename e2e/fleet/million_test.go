@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // measured is what became of a load, from the first promotion on.
@@ -73,10 +74,8 @@ var roomy = api.Amount{CPU: 14_000, Memory: 32 * api.GiB, Disk: 100 * api.GiB}
 // TestTrial brings up what SLIPWAY_FLEET_NODES, _APPS, _SERVICES and _COPIES say, beside as many busy programs
 // as SLIPWAY_FLEET_NEIGHBOURS, and with one leader.
 func TestTrial(t *testing.T) {
-	nodes := number("SLIPWAY_FLEET_NODES", 0)
-	if nodes == 0 {
-		t.Skip("set SLIPWAY_FLEET_NODES to try a fleet")
-	}
+	need.Long(t)
+	nodes := number("SLIPWAY_FLEET_NODES", 200)
 	r := start(t, time.Duration(number("SLIPWAY_FLEET_LIMIT", 300))*time.Second)
 	f := r.fleet(Config{Nodes: nodes, Capacity: roomy})
 	before := r.elections()

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"flag"
 	"os/exec"
 	"runtime"
 	"strings"
@@ -10,16 +9,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
-
-var overload = flag.Bool("overload", false, "run TestOverloadCostsTimeAndNoLeader, which keeps all processors busy")
 
 // TestOverloadCostsTimeAndNoLeader: servers that get only a part of the processors do all that they are
 // asked for, later, and with the same leader as before.
 func TestOverloadCostsTimeAndNoLeader(t *testing.T) {
-	if !*overload {
-		t.Skip("takes the processors from all other tests; run: make long")
-	}
+	need.Long(t)
 	r := start(t, 5*time.Minute)
 	f := r.fleet(Config{Nodes: 100, Capacity: roomy})
 	before := r.elections()

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 // daemon starts a containerd in a host, on the host's disk.
@@ -50,11 +52,7 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.snapshotter.v1.b
 // TestContainers: containerd runs in a host as on a machine. Its containers are in the control groups of the host,
 // survive a restart of containerd, and end with the power.
 func TestContainers(t *testing.T) {
-	for _, program := range []string{"containerd", "ctr", "runc", "busybox"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip("needs " + program)
-		}
-	}
+	need.Rack(t)
 	r := newRig(t, 2)
 	ctr := func(h *Host, args ...string) string {
 		t.Helper()

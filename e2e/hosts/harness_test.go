@@ -17,6 +17,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"slipway/e2e/need"
 )
 
 // roleKey is the environment variable that makes the test program act as another program.
@@ -57,12 +59,8 @@ func echo(args []string) error {
 
 func needsRoot(t *testing.T) {
 	t.Helper()
-	if os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root")
-	}
-	if _, err := exec.LookPath("nft"); err != nil {
-		t.Skip("needs nft")
-	}
+	need.Root(t)
+	need.Program(t, "nft", "ip")
 }
 
 // newRig creates a rig of n hosts. At the end of the test, it closes the rig and checks that nothing is left.

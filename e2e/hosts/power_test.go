@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 const bootIDFile = "/proc/sys/kernel/random/boot_id"
@@ -198,7 +199,7 @@ func TestOldFreezer(t *testing.T) {
 	}
 	old := []hierarchy{{mount: cgroupRoot + "/freezer", options: "freezer"}}
 	if _, err := os.Stat(old[0].mount); err != nil {
-		t.Skip("needs the freezer of version 1")
+		need.Missing(t, "the freezer of cgroups v1: boot with systemd.unified_cgroup_hierarchy=0")
 	}
 	r := newRig(t, 1)
 	srv, _, _, _ := server(t, r.Host(0))

@@ -3,7 +3,6 @@ package machines
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,10 +19,9 @@ import (
 	"slipway/cmd/slipway/shell"
 	"slipway/e2e/await"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
-
-var tools = flag.String("tools", "", "directory with the unpacked Debian packages of sshd and sudo; without it, all is skipped")
 
 const (
 	domain     = "apps.test"
@@ -36,6 +34,7 @@ type lab struct {
 	t     *testing.T
 	dir   string
 	bin   string
+	tools string // has sshd and sudo
 	boxes []*box
 }
 
@@ -89,10 +88,8 @@ exit 255
 `
 
 func newLab(t *testing.T, machines int) *lab {
-	if *tools == "" {
-		t.Skip("needs sshd, and takes minutes; run: make machines")
-	}
-	l := &lab{t: t, bin: programs.Need(t)}
+	need.Program(t, "ssh")
+	l := &lab{t: t, bin: programs.Need(t), tools: need.Script(t, "sshd.sh")}
 	var err error
 	l.dir, err = os.MkdirTemp("/tmp", "slm")
 	l.check(err)
@@ -179,7 +176,7 @@ func (l *lab) deb(tree, version, bin string) (file string) {
 func (b *box) shell(line string) (string, error) {
 	cmd := b.Command(context.Background(), "sh", "-c", line)
 	cmd.Dir, cmd.Env = "/", []string{"PATH=/usr/sbin:/usr/bin", "DISK=" + b.Dir(), "HOME=" + b.Dir() + "/home", "LAB=" + b.lab.dir,
-		"TOOLS=" + *tools}
+		"TOOLS=" + b.lab.tools}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s: %s: %w\n%s", b.Name(), line, err, out)

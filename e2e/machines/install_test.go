@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -17,6 +18,7 @@ func install(release string, hosts ...string) []string {
 
 // TestOneCommandToARack: six bare machines become an encrypted rack, and run an app. One is reached through sudo.
 func TestOneCommandToARack(t *testing.T) {
+	need.Long(t)
 	l := newLab(t, 6)
 	release := filepath.Dir(l.deb("../..", "v0.3.0", l.bin))
 	var hosts []string
@@ -58,6 +60,7 @@ func TestOneCommandToARack(t *testing.T) {
 
 // TestBadMachines: each is named with the cause and the next step, before any machine is changed.
 func TestBadMachines(t *testing.T) {
+	need.Long(t)
 	l := newLab(t, 3)
 	good, bad, off := l.boxes[0], l.boxes[1], l.boxes[2]
 	release := l.path("release")
@@ -100,6 +103,7 @@ func TestBadMachines(t *testing.T) {
 // TestInterruptionsAndFailures: a rack is installed although the connection breaks in each step. Then come a machine of
 // another rack, a reboot that does not end, and a version that does not start.
 func TestInterruptionsAndFailures(t *testing.T) {
+	need.Long(t)
 	l := newLab(t, 4)
 	a, b, c, other := l.boxes[0], l.boxes[1], l.boxes[2], l.boxes[3]
 	t.Setenv("TAR", "yes")

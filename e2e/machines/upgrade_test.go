@@ -2,7 +2,6 @@ package machines
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -11,10 +10,9 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
-
-var database = flag.Bool("database", true, "reboot with a Postgres that has standbys; without it, this takes half the time")
 
 // byHand installs the last release as its manual says: servers on the first three machines, and nodes on all but the
 // first. So there are machines of all three kinds, and the rack does not know how ssh reaches them.
@@ -50,6 +48,7 @@ func (l *lab) byHand() {
 // TestUpgradeAndRebootUnderLoad: a rack of the last release is upgraded, and all its machines are patched and rebooted.
 // No request fails, although the connection breaks in each step.
 func TestUpgradeAndRebootUnderLoad(t *testing.T) {
+	need.Long(t)
 	l := newLab(t, 6)
 	l.byHand()
 	l.deploy("shop", 5)
@@ -74,17 +73,15 @@ func TestUpgradeAndRebootUnderLoad(t *testing.T) {
 		"--passphrase-file", l.path("passphrase"), "--dir", l.path("restored"), "--advertise", "127.0.0.1")
 	l.must("rack", "upgrade", "--finish")
 
-	if *database {
-		sql := l.ledger()
-		sql("CREATE TABLE kept AS SELECT 42 AS answer")
-		load.unharmed("a deployment")
-		defer func() {
-			events := l.must("events", "--last", "1000", "-a", "ledger")
-			if got := sql("SELECT answer FROM kept"); !strings.Contains(got, "42") || !strings.Contains(events, "switch.done") {
-				t.Errorf("the database was not switched, or answers %s", got)
-			}
-		}()
-	}
+	sql := l.ledger()
+	sql("CREATE TABLE kept AS SELECT 42 AS answer")
+	load.unharmed("a deployment")
+	defer func() {
+		events := l.must("events", "--last", "1000", "-a", "ledger")
+		if got := sql("SELECT answer FROM kept"); !strings.Contains(got, "42") || !strings.Contains(events, "switch.done") {
+			t.Errorf("the database was not switched, or answers %s", got)
+		}
+	}()
 	var boots []string
 	for _, b := range l.boxes {
 		boots = append(boots, b.bootID())

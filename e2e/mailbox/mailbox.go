@@ -22,6 +22,8 @@ import (
 	"time"
 
 	_ "embed"
+
+	"slipway/e2e/need"
 )
 
 //go:embed server.py
@@ -48,9 +50,7 @@ type Server struct {
 // the first byte. Without aiosmtpd, the test is skipped.
 func Start(t *testing.T, host, scheme string) *Server {
 	t.Helper()
-	if _, err := os.Stat("/usr/bin/aiosmtpd"); err != nil {
-		t.Skip("needs the Debian package python3-aiosmtpd")
-	}
+	need.Program(t, "/usr/bin/aiosmtpd")
 	s, file := &Server{scheme: scheme}, filepath.Join(t.TempDir(), "key.pem")
 	key, err := s.certify(host)
 	if err == nil {

@@ -10,15 +10,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 var only = flag.String("mutant", "", "try this one only")
 
 // TestMutants requires that each bug makes its test fail, and that what failed passes without the bug.
 func TestMutants(t *testing.T) {
-	if testing.Short() || os.Getenv("SLIPWAY_MUTANTS") == "" {
-		t.Skip("takes minutes; run: make mutants")
-	}
+	need.Long(t)
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

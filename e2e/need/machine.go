@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -56,19 +57,30 @@ func Program(t testing.TB, programs ...string) {
 	}
 }
 
-// absent returns the programs that this machine lacks.
-func absent(programs []string) (missing []string) {
-	for _, name := range programs {
-		if !found(name) && !found("/usr/sbin/"+name) {
-			missing = append(missing, name)
-		}
-	}
-	return missing
+// Path is Program for one program, and returns where it is.
+func Path(t testing.TB, program string) string {
+	t.Helper()
+	Program(t, program)
+	return find(program)
 }
 
-func found(program string) bool {
-	_, err := exec.LookPath(program)
-	return err == nil
+// absent returns the programs that this machine lacks.
+func absent(programs []string) []string {
+	return slices.DeleteFunc(slices.Clone(programs), func(name string) bool { return find(name) != "" })
+}
+
+// find returns the path of a program, or "". Users other than root have no sbin in their PATH.
+func find(program string) string {
+	if path, err := exec.LookPath(program); err == nil {
+		return path
+	}
+	if !filepath.IsAbs(program) {
+		program = "/usr/sbin/" + program
+	}
+	if !exists(program) {
+		return ""
+	}
+	return program
 }
 
 // lastLines returns the end of what a program has printed, on one line.

@@ -2,6 +2,7 @@ package need
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -36,7 +37,8 @@ func Rack(t testing.TB) {
 func Long(t testing.TB) {
 	t.Helper()
 	if !long() {
-		t.Skip(LeftToLong + " RUN=" + t.Name())
+		name, _, _ := strings.Cut(t.Name(), "/")
+		t.Skip(LeftToLong + " RUN=" + name)
 	}
 }
 

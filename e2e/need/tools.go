@@ -64,7 +64,7 @@ func fetch(t testing.TB, dir string, command ...string) {
 	if os.Getenv(InstallVariable) == "" {
 		Missing(t, "%s: run the test with make, or with %s=1, which downloads it", name, InstallVariable)
 	}
-	if !found(command[0]) {
+	if find(command[0]) == "" {
 		Missing(t, "%s, which downloads %s: install it", command[0], name)
 	}
 	defer lock(t, dir+".lock").Close()

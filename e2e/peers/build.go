@@ -10,7 +10,7 @@ import (
 // Build builds an image from a directory, with BuildKit.
 func (d *Docker) Build(tag, dir string) {
 	d.t.Helper()
-	cmd := d.command(d.t.Context(), "docker/usr/bin/docker", "--host", d.socket, "build", "--tag", tag, dir)
+	cmd := d.command(d.t.Context(), dockerDir(d.t)+"/usr/bin/docker", "--host", d.socket, "build", "--tag", tag, dir)
 	cmd.Env = append(slices.Clip(cmd.Env), "DOCKER_BUILDKIT=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		d.t.Fatalf("docker build: %v\n%s", err, out)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/e2e/bench"
+	"slipway/e2e/need"
 )
 
 var (
@@ -53,9 +54,6 @@ func containerRows() [][3]string {
 // TestContainers measures platforms, one after the other. The rows go to the file in SLIPWAY_PEERS_CONTAINERS.
 func TestContainers(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_PEERS_CONTAINERS")
-	if *tools == "" {
-		t.Fatal("needs -tools; see make peers")
-	}
 	var names []string
 	var all []figures
 	for which := range strings.SplitSeq(*platforms, ",") {
@@ -79,13 +77,13 @@ func TestContainers(t *testing.T) {
 func startPlatform(t *testing.T, which string) Platform {
 	switch which {
 	case "swarm":
-		return SwarmPlatform(t, *tools)
+		return SwarmPlatform(t)
 	case "nomad":
-		return NomadPlatform(t, *tools)
+		return NomadPlatform(t)
 	case "slipway":
 		return SlipwayPlatform(t, "Slipway with "+versionOf(t, "runc"), "")
 	case "crun":
-		crun := *tools + "/crun/bin/crun"
+		crun := need.Conda(t, "crun=1.27") + "/bin/crun"
 		return SlipwayPlatform(t, "Slipway with "+versionOf(t, crun), "", "--runtime", crun)
 	}
 	return SlipwayPlatform(t, "Slipway in "+which, which)

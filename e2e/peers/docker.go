@@ -26,7 +26,7 @@ type Docker struct {
 func (m *Machine) StartDocker() *Docker {
 	m.t.Helper()
 	d := &Docker{m, "unix://" + m.Dir() + "/docker.sock"}
-	m.daemon("docker/usr/sbin/dockerd", "--config-file", m.write("docker.json", fmt.Sprintf(
+	m.daemon(dockerDir(m.t)+"/usr/sbin/dockerd", "--config-file", m.write("docker.json", fmt.Sprintf(
 		`{"hosts": [%q], "data-root": %q, "deprecated-key-path": %q, "iptables": false, "ip-masq": false,
 		"init-path": "/usr/bin/tini-static"}`,
 		d.socket, m.Dir()+"/docker", m.Dir()+"/docker.key")))
@@ -39,7 +39,7 @@ func (m *Machine) StartDocker() *Docker {
 
 // Run runs the CLI of Docker, and returns what it prints.
 func (d *Docker) Run(args ...string) (string, error) {
-	return d.run("docker/usr/bin/docker", append([]string{"--host", d.socket}, args...)...)
+	return d.run(dockerDir(d.t)+"/usr/bin/docker", append([]string{"--host", d.socket}, args...)...)
 }
 
 // Must is Run for a command that has to succeed. It trims the output.

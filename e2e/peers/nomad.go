@@ -77,11 +77,11 @@ func (m *Machine) StartNomad(node *Docker) *Nomad {
 func (m *Machine) startNomadAgent(role string) {
 	m.t.Helper()
 	config := m.write("nomad.hcl", fmt.Sprintf(nomadConfig, m.Dir()+"/nomad", m.Addr())+role)
-	m.daemon("nomad/bin/nomad", "agent", "-config", config)
+	m.daemon(nomadProgram(m.t), "agent", "-config", config)
 }
 
 // Run runs the CLI of Nomad, and returns what it prints.
-func (n *Nomad) Run(args ...string) (string, error) { return n.run("nomad/bin/nomad", args...) }
+func (n *Nomad) Run(args ...string) (string, error) { return n.run(nomadProgram(n.t), args...) }
 
 // Must is Run for a command that has to succeed.
 func (n *Nomad) Must(args ...string) string {

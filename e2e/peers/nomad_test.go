@@ -19,12 +19,12 @@ import (
 	"slipway/cmd/slipway/nomad"
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
 var (
-	tools = flag.String("tools", "", "the directory with docker and nomad; see make nomad")
-	keep  = flag.String("inspected", "", "a directory for what nomad job inspect prints")
+	keep = flag.String("inspected", "", "a directory for what nomad job inspect prints")
 )
 
 const (
@@ -57,9 +57,7 @@ func results(logs string) []string {
 
 // TestSameAsOnNomad runs three job files on Nomad, and what slipway import nomad makes of them on a rack.
 func TestSameAsOnNomad(t *testing.T) {
-	if *tools == "" {
-		t.Skip("needs -tools; see make nomad")
-	}
+	need.Long(t)
 	want := outcome{
 		Copies: 2, Page: "Hello, web|" + token + "|task server # 1|shop team|prepared\n", Other: "SECOND page of site\n",
 		Nightly: slices.Repeat([]string{"result: nobody in /tmp keeps 14 days"}, 2), Exit: 3,
@@ -84,7 +82,7 @@ func onNomad(t *testing.T) (o outcome) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	machines := NewMachines(t, *tools, "server", "node")
+	machines := NewMachines(t, "server", "node")
 	docker := machines[1].StartDocker()
 	docker.Load("busybox:1", image)
 	n := machines[0].StartNomad(docker)

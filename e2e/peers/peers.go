@@ -10,24 +10,24 @@ import (
 	"testing"
 
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 )
 
 // Machine is a host for peers. It ends with its test, and so does all that runs on it.
 type Machine struct {
 	*hosts.Host
-	t     testing.TB
-	tools string
-	env   []string
+	t   testing.TB
+	env []string
 }
 
-// NewMachine starts a host. tools is the directory that has docker and nomad.
-func NewMachine(t testing.TB, tools string) *Machine {
+// NewMachine starts a host.
+func NewMachine(t testing.TB) *Machine {
 	t.Helper()
-	return NewMachines(t, tools, "peer")[0]
+	return NewMachines(t, "peer")[0]
 }
 
 // NewMachines starts hosts that reach each other, one for each name.
-func NewMachines(t testing.TB, tools string, names ...string) (all []*Machine) {
+func NewMachines(t testing.TB, names ...string) (all []*Machine) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "slwpeer") // short, because it has sockets
 	if err != nil {
@@ -43,18 +43,24 @@ func NewMachines(t testing.TB, tools string, names ...string) (all []*Machine) {
 			t.Error(err)
 		}
 	})
-	path := []string{tools + "/docker/usr/sbin", tools + "/docker/usr/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
+	docker := dockerDir(t)
+	path := []string{docker + "/usr/sbin", docker + "/usr/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
 	for i := range names {
-		m := &Machine{Host: rig.Host(i), t: t, tools: tools}
+		m := &Machine{Host: rig.Host(i), t: t}
 		m.env = []string{"PATH=" + strings.Join(path, ":"), "HOME=" + m.Dir(), "CHECKPOINT_DISABLE=1"}
 		all = append(all, m)
 	}
 	return all
 }
 
-// command returns a program of the tools, with nothing of the caller's environment.
+// dockerDir has the files of Debian's Docker.
+func dockerDir(t testing.TB) string { return need.Unpacked(t, "docker.io") }
+
+func nomadProgram(t testing.TB) string { return need.Conda(t, "nomad=1.11.3") + "/bin/nomad" }
+
+// command returns a program, with nothing of the caller's environment.
 func (m *Machine) command(ctx context.Context, program string, args ...string) *hosts.Cmd {
-	cmd := m.Command(ctx, filepath.Join(m.tools, program), args...)
+	cmd := m.Command(ctx, program, args...)
 	cmd.Env = m.env
 	return cmd
 }

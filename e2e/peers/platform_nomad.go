@@ -16,9 +16,9 @@ type nomadPlatform struct {
 }
 
 // NomadPlatform starts Nomad.
-func NomadPlatform(t testing.TB, tools string) Platform {
+func NomadPlatform(t testing.TB) Platform {
 	t.Helper()
-	machines := NewMachines(t, tools, "server", "node")
+	machines := NewMachines(t, "server", "node")
 	node := machines[1].StartDocker()
 	node.Load(imageName, busybox(t))
 	return &nomadPlatform{machines[0].StartNomad(node), node, machines[0].api("tcp", "127.0.0.1:4646")}

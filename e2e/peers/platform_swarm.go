@@ -17,9 +17,9 @@ type swarm struct {
 }
 
 // SwarmPlatform starts Docker Swarm.
-func SwarmPlatform(t testing.TB, tools string) Platform {
+func SwarmPlatform(t testing.TB) Platform {
 	t.Helper()
-	machines := NewMachines(t, tools, "server", "node")
+	machines := NewMachines(t, "server", "node")
 	s := &swarm{manager: machines[0].StartDocker(), worker: machines[1].StartDocker()}
 	s.api = s.manager.api("unix", strings.TrimPrefix(s.manager.socket, "unix://"))
 	s.worker.Load(imageName, busybox(t))

@@ -21,6 +21,7 @@ import (
 	"slipway/e2e/await"
 	"slipway/e2e/bench"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 	"slipway/internal/isolation"
 )
 
@@ -184,7 +185,7 @@ https://localhost:$SECURE {
 // StartTraefik starts Traefik, without its experimental fast proxy.
 func (s *Site) StartTraefik() *Proxy {
 	s.t.Helper()
-	p, program := s.newProxy("traefik"), s.tool("traefik/bin/traefik")
+	p, program := s.newProxy("traefik"), need.Conda(s.t, "traefik=3.7.1")+"/bin/traefik"
 	p.Version = s.version(program, "version")
 	routes := s.write("routes.yml", p.fill(`http:
   routers:
@@ -271,7 +272,9 @@ func (p *Proxy) cpuTime(pid int) (used time.Duration) {
 	return used
 }
 
-func (s *Site) tool(path string) string { return filepath.Join(s.tools, "proxies", path) }
+func (s *Site) tool(path string) string {
+	return filepath.Join(need.Unpacked(s.t, "caddy", "haproxy", "nginx", "wrk"), path)
+}
 
 // commandOn returns a command that runs on one core, with the libraries that were unpacked.
 func (s *Site) commandOn(core string, command ...string) *hosts.Cmd {

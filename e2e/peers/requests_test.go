@@ -25,11 +25,8 @@ type requestFigures struct {
 // TestRequests compares the router with other proxies. They take turns, and another one begins each round.
 func TestRequests(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_PEERS_REQUESTS")
-	if *tools == "" {
-		t.Fatal("needs -tools; see make peers")
-	}
 	slipwayd := programs.Need(t) + "/slipwayd"
-	site := NewMachine(t, *tools).StartSite()
+	site := NewMachine(t).StartSite()
 	all := []*Proxy{site.StartRouter(slipwayd), site.StartTraefik(), site.StartCaddy(), site.StartNginx(), site.StartHAProxy()}
 	if *requestBefore != "" {
 		before := site.StartRouter(*requestBefore)

@@ -11,15 +11,15 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // Need returns a directory with the programs that a rack needs, and a test app. All tests of a clone share it: it is
-// bin/test, where go build only replaces what has changed. Without root, or with -short, it skips the test.
+// bin/test, where go build only replaces what has changed.
 func Need(t testing.TB) (dir string) {
 	t.Helper()
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Containers(t)
 	dir, err := current()
 	if err != nil {
 		t.Fatal(err)

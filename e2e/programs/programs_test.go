@@ -4,11 +4,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
-// TestEachVersionIsBuilt: the tests of upgrades get the versions that they ask for. `make test` runs this before any
+// TestEachVersionIsBuilt: the tests of upgrades get the versions that they ask for. make ci runs this before any
 // rack starts, because a compiler beside racks gets little of the processors.
 func TestEachVersionIsBuilt(t *testing.T) {
+	need.Rack(t)
 	Need(t)
 	builds := map[string]func(testing.TB) string{"dev": Need, "next": Next}
 	for _, r := range Releases() {

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // Release is a released version. The current version has to be compatible with it: it can open its data, racks accept
@@ -40,11 +42,11 @@ func (r Release) Tree(t testing.TB) (dir string) {
 	t.Helper()
 	root, err := root()
 	if err != nil {
-		t.Skip(err)
+		need.Missing(t, "a clone with its history: %v", err)
 	}
 	tree, err := git("-C", root, "archive", r.Commit)
 	if err != nil {
-		t.Skipf("the history here lacks version %s, which this test compares with; in a shallow clone, get it with: git fetch --unshallow\n%v", r.Version, err)
+		need.Missing(t, "version %s in the history: run git fetch --unshallow (%v)", r.Version, err)
 	}
 	dir = t.TempDir()
 	unpack := exec.Command("tar", "-x", "-C", dir)
@@ -61,7 +63,7 @@ func (r Release) Programs(t testing.TB) (dir string) {
 	t.Helper()
 	root, err := root()
 	if err != nil {
-		t.Skip(err)
+		need.Missing(t, "a clone with its history: %v", err)
 	}
 	shared := filepath.Join(root, "bin", "released")
 	dir = filepath.Join(shared, r.Version)

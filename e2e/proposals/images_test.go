@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/klauspost/compress/zstd"
 
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
@@ -75,7 +76,7 @@ func baseImages(t *testing.T, r *rig.Test) {
 				t.Fatal(err)
 			}
 		}
-		if !*all {
+		if !all() {
 			break
 		}
 	}
@@ -91,9 +92,10 @@ func baseImages(t *testing.T, r *rig.Test) {
 func rootArchive(t *testing.T, kept string) (file string) {
 	t.Helper()
 	kind := "quick"
-	if *all {
+	if all() {
 		kind = "all"
 	}
+	need.Program(t, "npm")
 	script, err := os.ReadFile("testdata/base.sh")
 	if err != nil {
 		t.Fatal(err)

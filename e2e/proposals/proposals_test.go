@@ -1,7 +1,6 @@
 package proposals
 
 import (
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,28 +17,31 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
-var all = flag.Bool("all", false, "deploy all apps; see: make init")
+// all reports whether all apps are deployed, which takes a quarter of an hour.
+func all() bool { return need.Size(false, true) }
 
 // quick are the apps that need neither a compiler nor packages from outside.
 var quick = []string{"flask", "node", "pages"}
 
 // TestProposals: what slipway init writes for an app builds, starts, answers, and ends when it is told to.
 func TestProposals(t *testing.T) {
+	need.Rack(t)
 	names, err := filepath.Glob("testdata/*.txtar")
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	baseImages(t, r)
-	if *all {
+	if all() {
 		r.BaseImages("golang", "postgres", "redis")
 	}
 	for _, file := range names {
 		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
-		if !*all && !slices.Contains(quick, name) {
+		if !all() && !slices.Contains(quick, name) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

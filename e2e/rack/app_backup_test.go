@@ -1,16 +1,15 @@
 package rack
 
 import (
-	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
-)
 
-var appBackups = flag.Bool("app-backups", false, "run TestAnAppIsRestoredWhole, which takes minutes")
+	"slipway/e2e/need"
+)
 
 // album has a row, a key and a file for each picture. Its hook and its service note what they find when they start.
 const album = `resources:
@@ -31,9 +30,7 @@ services:
 
 // TestAnAppIsRestoredWhole: rows, keys and files go back together or not at all, and a clone begins with all of them.
 func TestAnAppIsRestoredWhole(t *testing.T) {
-	if !*appBackups {
-		t.Skip("takes minutes; run it with -args -app-backups")
-	}
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres", "redis")

@@ -11,10 +11,12 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 )
 
 // TestOneRack runs stories that need no rack of their own, each with an app of its own.
 func TestOneRack(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.scale = "      cpu: 20\n      memory: 64\n" // many apps have to fit on the node

@@ -18,6 +18,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
@@ -199,6 +200,7 @@ func (a *atAWS) holds(want string) {
 // variables. If the server dies while AWS creates a database, there is one in the end, and it has the password that the
 // app gets. The data outlive the resource in the manifest, and the app. Databases move there from the rack, and back.
 func TestAppsKeepDataAtAWS(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := startAtAWS(t)
 	if err := programs.Build(a.src, "slipway/e2e/rack/keeper"); err != nil {

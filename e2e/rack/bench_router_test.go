@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/e2e/bench"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
 
@@ -197,10 +198,7 @@ func addrOfCopy(t *testing.T, r *rack, app string) string {
 
 // TestReverseProxy is the peer of Go's own: it serves until it is killed.
 func TestReverseProxy(t *testing.T) {
-	addr, target, ok := strings.Cut(os.Getenv("REVERSE_PROXY"), " ")
-	if !ok {
-		t.Skip("a helper of TestBench")
-	}
+	addr, target, _ := strings.Cut(need.Parent(t, "REVERSE_PROXY"), " ")
 	u, err := url.Parse(target)
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package rack
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -18,12 +17,11 @@ import (
 	"filippo.io/age"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 	"slipway/e2e/rig"
 	"slipway/e2e/s3"
 )
-
-var drills = flag.Bool("drills", false, "run drills and restores from damaged buckets; see: make data")
 
 // uploading is an app with a database and a volume.
 const uploading = `resources:
@@ -94,6 +92,7 @@ func exits(t *testing.T, code int, texts ...string) func(string, int) {
 
 // TestRackComesBack: the only machine is destroyed, and one command brings back the app with its data.
 func TestRackComesBack(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	d, b := filled(t)
 	d.sql("INSERT INTO orders VALUES (2)") // in no backup
@@ -128,9 +127,7 @@ func TestRackComesBack(t *testing.T) {
 // TestDrill: a drill passes without a write or a trace, and its apps reach nothing. It fails if the bucket is damaged.
 // A restore then lets no service start without its data, and the advice works.
 func TestDrill(t *testing.T) {
-	if !*drills {
-		t.Skip("takes minutes; see: make data")
-	}
+	need.Long(t)
 	t.Parallel()
 	d, b := filled(t)
 	d.Must("resources", "backup", "database", "-a", d.app)
@@ -228,6 +225,7 @@ func serverOnly(t *testing.T) *rack {
 
 // TestBucketTroubles: what is wrong with the bucket is said, the advice works, and the rack catches up.
 func TestBucketTroubles(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r, b := serverOnly(t), newBucket(t)
 	r.BaseImages("busybox")
@@ -262,6 +260,7 @@ func TestBucketTroubles(t *testing.T) {
 
 // TestRacksInOneBucket: the recovery key finds its rack, a damaged state is passed over, and twins stay apart.
 func TestRacksInOneBucket(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r, other, b := serverOnly(t), serverOnly(t), newBucket(t)
 	other.Must("apps", "create", "foreign")

@@ -1,7 +1,6 @@
 package rack
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,10 +11,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"slipway/cmd/slipwayd/images"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
-
-var conda = flag.String("conda", "", "run the tests with other versions of databases; micromamba installs them in this directory")
 
 // mysqlEntry does for MySQL what the entrypoint of the official image does.
 const mysqlEntry = `#!/bin/sh
@@ -53,14 +51,11 @@ func (r *rack) condaImage(base, name, version string, files map[string]string, p
 			r.T.Fatalf("%s: %v\n%s", args[0], err, out)
 		}
 	}
-	prefix := filepath.Join(*conda, packages[0]+"-"+version)
-	if _, err := os.Stat(filepath.Join(prefix, "bin")); err != nil {
-		args := []string{"micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge"}
-		for _, p := range packages {
-			args = append(args, p+"="+version)
-		}
-		run(args...)
+	var pinned []string
+	for _, p := range packages {
+		pinned = append(pinned, p+"="+version)
 	}
+	prefix := need.Conda(r.T, pinned...)
 	dir := r.T.TempDir()
 	archive := []string{"tar", "-cf", filepath.Join(dir, "layer"), "--exclude=include", "--exclude=*.a", "-C", "/", prefix[1:]}
 	for path, text := range files {

@@ -1,7 +1,6 @@
 package rack
 
 import (
-	"flag"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,9 +11,8 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/browser"
+	"slipway/e2e/need"
 )
-
-var longWeek = flag.Bool("week", false, "in the console, also restore to a time, pause, clone, delete and undelete")
 
 const weekManifest = `environment: [VERSION=one, MODE=]
 resources:
@@ -71,6 +69,7 @@ func (w week) set(line string) {
 // TestAWeekInTheConsole creates an app, sets a variable, adds a domain, breaks the app, sees why, rolls back and restores
 // its database, all in a browser.
 func TestAWeekInTheConsole(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres")
@@ -101,9 +100,7 @@ func TestAWeekInTheConsole(t *testing.T) {
 	w.serves("www.shop.localhost", "one")
 
 	w.restores()
-	if *longWeek {
-		w.doesTheRest()
-	}
+	w.doesTheRest()
 	w.looksAtValues()
 	w.createsFromCompose()
 }

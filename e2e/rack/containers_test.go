@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 const containersManifest = `
@@ -34,6 +36,7 @@ CMD ["sh", "-c", "trap exit TERM; while :; do sleep 0.1; done"]
 
 // TestContainersStartAsTheManifestSays, and are checked by its commands and by that of their image.
 func TestContainersStartAsTheManifestSays(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("busybox")

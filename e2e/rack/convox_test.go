@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"slipway/e2e/need"
 )
 
 // exitMark precedes the exit status of a command in its output.
@@ -222,6 +224,7 @@ func sourceOf(t *testing.T, dir string) []byte {
 
 // TestConvoxUsers does what users of Convox do, in the requests of their CLI.
 func TestConvoxUsers(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.scale = "      cpu: 20\n      memory: 64\n"

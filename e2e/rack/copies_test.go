@@ -4,10 +4,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // TestACopyHasTheData: a copy of an app starts with the data of its databases, and then has its own.
 func TestACopyHasTheData(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres", "redis")
@@ -38,6 +41,7 @@ func TestACopyHasTheData(t *testing.T) {
 // TestMySQLAndRedisAreCopied: both types of MySQL take each other's data, with views and procedures. A cache takes the
 // data of another one if it has none, and then is on its own.
 func TestMySQLAndRedisAreCopied(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("mariadb", "redis")
@@ -89,6 +93,7 @@ services:
 // TestADatabaseMovesToAnother: the services find the data in another database under the old name. A copy that fails
 // changes nothing there.
 func TestADatabaseMovesToAnother(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres")

@@ -1,7 +1,6 @@
 package rack
 
 import (
-	"flag"
 	"fmt"
 	"net/http/httptest"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/s3"
 )
 
@@ -43,10 +43,10 @@ type data struct {
 	rows int
 }
 
-var deployments = flag.Int("deployments", 10, "how often TestDataOutlivesEverything deploys beside its databases")
-
 // TestDataOutlivesEverything: what a database has confirmed is there after whatever ends, is deployed or is changed.
 func TestDataOutlivesEverything(t *testing.T) {
+	need.Rack(t)
+	deployments := need.Size(10, 50)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres", "redis")
@@ -71,13 +71,13 @@ func TestDataOutlivesEverything(t *testing.T) {
 		return string(pid), err == nil && string(pid) != old
 	})
 	d.kept(before, "containerd was killed")
-	for i := range *deployments {
+	for i := range deployments {
 		d.Must("env", "set", "TURN="+strconv.Itoa(i+1), "--promote", "-a", d.app)
 		if i%10 == 0 {
 			d.write(1)
 		}
 	}
-	d.kept(before, fmt.Sprint(*deployments, " deployments"))
+	d.kept(before, fmt.Sprint(deployments, " deployments"))
 	d.backsUpElsewhere()
 	d.hasTests(src)
 

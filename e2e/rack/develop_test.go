@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestStart: a developer runs an app and sees each edit in the running process, without a build. A change of the
 // Dockerfile builds the app again. In the end, nothing is left.
 func TestStart(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("busybox")

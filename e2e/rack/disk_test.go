@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -66,6 +67,7 @@ func (b *ballast) remove() {
 
 // TestFullDisk fills the disk that servers, images, volumes and logs share.
 func TestFullDisk(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	disk := t.TempDir()
 	if err := syscall.Mount("slipway-e2e", disk, "tmpfs", 0, diskSize); err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
 
@@ -45,6 +46,7 @@ func machineMemory(t *testing.T) api.Bytes {
 // TestExplanations compares what the rack says of its room with what the machine has, and its
 // forecasts with what then happens.
 func TestExplanations(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	node := document[[]api.Node](r, "nodes", "--json")[0]
@@ -139,6 +141,7 @@ func forecasts(t *testing.T, r *rack, node api.Node, src string) {
 // TestHostPorts leads from ports of the node to a copy, by the manifest alone: they move with a
 // deployment, and a second copy is told who has them.
 func TestHostPorts(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.scale = "      cpu: 20\n      memory: 64\n"

@@ -1,23 +1,20 @@
 package rack
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-)
 
-var foreign = flag.Bool("foreign", false, "run TestAppsOfOthers, which compiles for minutes")
+	"slipway/e2e/need"
+)
 
 // TestAppsOfOthers deploys open-source services that nobody wrote for this rack: their source
 // comes from the module proxy, and is built in the rack.
 func TestAppsOfOthers(t *testing.T) {
-	if !*foreign {
-		t.Skip("compiles for minutes; run: make long")
-	}
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("busybox", "golang")

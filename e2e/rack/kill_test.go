@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // run is where the rack keeps what does not outlive a reboot.
@@ -76,6 +77,7 @@ func ids(list []api.ProcessInfo) string {
 
 // TestNothingRestartsThatNeedNot kills the daemons of a rack, one after the other.
 func TestNothingRestartsThatNeedNot(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.Must("deploy", r.source("shop", 2, live), "-a", "shop")

@@ -4,11 +4,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 // TestFollowsItsLoad: a service that works more than its target gets further copies, and so does one with more requests.
 // The rack says why.
 func TestFollowsItsLoad(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	// Beside other racks, a process may get less than the 50m that it reserves. With this target, 12m ask for three copies.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // login returns the variables with the login that services get now.
@@ -57,9 +58,10 @@ func (w *writers) changesPassword() (old []string) {
 
 // TestNewPassword: no connection fails, and older releases, backups and generations get the new password.
 func TestNewPassword(t *testing.T) {
+	need.Long(t)
 	for _, e := range []engine{postgresEngine, mariadbEngine, redisEngine} {
 		t.Run(e.kind, func(t *testing.T) {
-			r := startWithConda(t)
+			r := start(t)
 			r.BaseImages(e.image)
 			w := r.writers(e, "renewed-"+e.kind)
 			w.Must("resources", "backup", "database", "-a", w.app)
@@ -86,7 +88,8 @@ func TestNewPassword(t *testing.T) {
 // TestNewPasswordOfASharedResource: the apps that use it get the new password, a one-off keeps the old one alive, and an
 // app that comes later with the old one gets nothing for it.
 func TestNewPasswordOfASharedResource(t *testing.T) {
-	r := startWithConda(t)
+	need.Long(t)
+	r := start(t)
 	r.BaseImages("postgres")
 	r.Must("rack", "resources", "create", "postgres", "--name", "main", "version=15", "cpu=20", "mem=128")
 	w := &writers{rack: r, engine: postgresEngine, app: "sharer"}

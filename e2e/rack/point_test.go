@@ -2,16 +2,14 @@ package rack
 
 import (
 	"encoding/json"
-	"flag"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
-
-var longArchives = flag.Bool("archives", false, "also run the long tests of restores to a point in time")
 
 // migrated is an app whose hook runs the statement in MIGRATION.
 const migrated = `environment: [MIGRATION=SELECT 1]
@@ -95,6 +93,7 @@ func (a withArchive) refuses(flag, value string, words ...string) {
 }
 
 func TestADroppedTableIsBackFromOneSecondBefore(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	a := start(t).archived("dropped", migrated)
 	a.sql("database", "CREATE TABLE orders (n int); INSERT INTO orders VALUES (1), (2)")
@@ -111,9 +110,7 @@ func TestADroppedTableIsBackFromOneSecondBefore(t *testing.T) {
 }
 
 func TestAMigrationIsUndone(t *testing.T) {
-	if !*longArchives {
-		t.Skip("needs -archives")
-	}
+	need.Long(t)
 	t.Parallel()
 	both := strings.Replace(migrated, "resources:\n", "resources:\n  copy: {type: postgres, options: {version: 15, cpu: 20, mem: 128}}\n", 1)
 	a := start(t).archived("undone", both)

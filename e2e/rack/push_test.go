@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // TestGitPush: a push deploys the pushed commit, and not what else is in the directory. If the deployment fails, git
 // refuses the push.
 func TestGitPush(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	dir := r.source("shop", 1, "")

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"slipway/e2e/need"
 )
 
 func (r *rack) get(app string) string {
@@ -35,6 +37,7 @@ func (r *rack) serves(app, version string, limit time.Duration) {
 }
 
 func TestVerbs(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	src := r.source("shop", 1, "")
@@ -113,6 +116,7 @@ func TestVerbs(t *testing.T) {
 }
 
 func TestBadReleasesGoBackAndSayWhy(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	src := r.source("shop", 1, "")
@@ -244,6 +248,7 @@ func (l *load) end(t *testing.T) {
 }
 
 func TestRollingDeploysLoseNoRequest(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	for _, copies := range []int{2, 1} {
 		t.Run(fmt.Sprint(copies, " copies"), func(t *testing.T) {

@@ -1,7 +1,6 @@
 package rack
 
 import (
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,15 +12,12 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
-
-var ramp = flag.Bool("ramp", false, "run TestRamp, which takes 12 minutes")
 
 // TestRamp: the copies of examples/shop follow its load up, down, to zero and back, and no request fails.
 func TestRamp(t *testing.T) {
-	if !*ramp {
-		t.Skip("it waits for copies to be removed; see: make ramp")
-	}
+	need.Long(t)
 	r := start(t)
 	r.BaseImages("busybox", "golang", "postgres", "redis")
 	r.Must("deploy", scaledShop(t), "-a", "shop")

@@ -2,7 +2,6 @@ package rack
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -10,9 +9,8 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
-
-var rehearsals = flag.Bool("rehearsals", false, "run TestRehearsals, which takes minutes")
 
 // migrating is an app whose health check reads the column name, and whose hook runs a script.
 const migrating = `environment: [MIGRATION]
@@ -43,9 +41,7 @@ type migrator struct {
 
 // TestRehearsals runs migrations on copies of real databases, and looks at the real ones afterwards.
 func TestRehearsals(t *testing.T) {
-	if !*rehearsals {
-		t.Skip("takes minutes; run it with -args -rehearsals")
-	}
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	t.Run("postgres", func(t *testing.T) {

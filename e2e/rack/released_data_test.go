@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
@@ -20,6 +21,7 @@ timers:
 // TestReleasedData: the databases, volumes, backups and timers of the last release go on in the present version. The
 // upgrade restarts nothing.
 func TestReleasedData(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	present := programs.Need(t)
 	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.LastRelease().Programs(t)})

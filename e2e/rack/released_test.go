@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
@@ -310,6 +311,7 @@ func (r *rack) keeps(app, since string, before map[string][]any) {
 // TestReleasedVersions fills a rack of each released version and goes on with it as the present one. What the
 // rack knows is still there and what runs goes on, and the CLIs of both versions work with the racks of both.
 func TestReleasedVersions(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	for _, release := range programs.Releases() {
 		t.Run(release.Version, func(t *testing.T) {

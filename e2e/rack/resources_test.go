@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // backed is an app whose page comes after its table is there; its image has a client of the database.
@@ -32,6 +33,7 @@ services:
 // TestResourcesKeepTheirData: one command brings an app up with its databases; deployments leave them alone, and
 // their data are there after a restart, and after they were taken out of the manifest for a while.
 func TestResourcesKeepTheirData(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres", "redis", "mariadb", "memcached")

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestACommandOutlivesItsConnection: `slipway run` connects again after the daemon was killed. Without a client, the
 // process would be stopped. Its output may have a gap, which a script must notice.
 func TestACommandOutlivesItsConnection(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.Must("deploy", r.source("shop", 1, ""), "-a", "shop")

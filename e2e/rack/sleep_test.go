@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestToZeroAndBack: the last copy of a service stops when nobody uses it. Requests that come then wait for a copy, and
 // none fails. Before, the rack has read the metrics of the app. Processes of the rack wake a service, too.
 func TestToZeroAndBack(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.scale = "      min: 0\n      idle: 30s\n      cpu: 50\n      memory: 64\n"

@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
 // TestRestartsOfAnAgentLoseNoLine follows two processes that write all the time, while their
 // agent dies again and again. The command that follows does not notice.
 func TestRestartsOfAnAgentLoseNoLine(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := startWith(t, rig.Config{Place: rig.OnLoopback, Servers: 1, Nodes: 1})
 	r.Must("deploy", r.source("shop", 1, ""), "-a", "shop")

@@ -1,14 +1,13 @@
 package rack
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-var together = flag.Bool("together", false, "run TestServicesWorkTogether")
+	"slipway/e2e/need"
+)
 
 // sharingApp fails to deploy unless each service finds what it needs as it starts: there is no loop that waits. The
 // image has /seed/file, and the service that runs first mounts the volume where its image has nothing.
@@ -46,9 +45,7 @@ services:
 `
 
 func TestServicesWorkTogether(t *testing.T) {
-	if !*together {
-		t.Skip("make test has this in virtual time; run it with -args -together")
-	}
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("busybox")

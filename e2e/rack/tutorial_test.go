@@ -15,6 +15,7 @@ import (
 
 	"slipway/e2e/browser"
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -23,6 +24,7 @@ var rewrite = flag.Bool("rewrite", false, "let TestTutorial write docs/console.p
 // TestTutorial follows docs/tutorial.md: it types the commands of its console blocks into a shell, compares what they
 // print with the page, and makes the edits of its diff blocks. newReader has what is substituted.
 func TestTutorial(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/tutorial.md")
 	if err != nil {
@@ -49,7 +51,7 @@ type reader struct {
 
 // newReader substitutes what needs a machine of its own, or the internet:
 //
-//   - `slipwayd dev` for the installation of the package, which `make vm` tests;
+//   - `slipwayd dev` for the installation of the package, which e2e/vm tests;
 //   - a DNS server of the test for the reader's records; curl connects to the router, whatever the host;
 //   - Pebble for Let's Encrypt; curl trusts only its root.
 func newReader(t *testing.T) *reader {

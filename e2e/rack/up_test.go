@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
@@ -73,6 +74,7 @@ func fetch(url string) string {
 // TestMakeUpAndDown runs the two commands of a newcomer in a fresh clone, beside whatever rack
 // the machine has already.
 func TestMakeUpAndDown(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	programs.Need(t)
 	tree, err := os.MkdirTemp("", "slw")

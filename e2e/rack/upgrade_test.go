@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // engine is a type of database, and how a service speaks to it.
@@ -157,16 +158,10 @@ func (w *writers) upgrades(from, to string) {
 	w.runs(strings.Split(to, ".")[0])
 }
 
-func startWithConda(t *testing.T) *rack {
-	if *conda == "" {
-		t.Skip("needs -conda")
-	}
-	return start(t)
-}
-
 // TestUpgradeOfPostgres: an upgrade under writes loses none, and manifests and releases with the old version do not undo it.
 func TestUpgradeOfPostgres(t *testing.T) {
-	r := startWithConda(t)
+	need.Long(t)
+	r := start(t)
 	r.BaseImages("postgres")
 	r.condaImage("postgres", "postgres", "18", nil, "postgresql")
 	w := r.writers(postgresEngine, "upgraded")
@@ -212,7 +207,8 @@ func TestUpgradeOfPostgres(t *testing.T) {
 
 // TestUpgradeThatFails: whatever fails during the pause, the old version continues by itself, with all writes.
 func TestUpgradeThatFails(t *testing.T) {
-	r := startWithConda(t)
+	need.Long(t)
+	r := start(t)
 	r.BaseImages("postgres")
 	r.condaImage("postgres", "postgres", "18", nil, "postgresql")
 	w := r.writers(postgresEngine, "not-upgraded")
@@ -252,7 +248,8 @@ func TestUpgradeThatFails(t *testing.T) {
 
 // TestUpgradeOfRedis also changes the password, which the upgrade and the way back must keep.
 func TestUpgradeOfRedis(t *testing.T) {
-	r := startWithConda(t)
+	need.Long(t)
+	r := start(t)
 	r.BaseImages("redis")
 	r.condaImage("redis", "redis", "8", nil, "redis-server")
 	w := r.writers(redisEngine, "upgraded-redis")
@@ -264,7 +261,8 @@ func TestUpgradeOfRedis(t *testing.T) {
 
 // TestUpgradeOfMySQL is TestUpgradeOfRedis for MySQL.
 func TestUpgradeOfMySQL(t *testing.T) {
-	r := startWithConda(t)
+	need.Long(t)
+	r := start(t)
 	for _, version := range []string{"8.4", "9"} {
 		r.condaImage("mariadb", "mysql", version, map[string]string{
 			"usr/local/bin/docker-entrypoint.sh": mysqlEntry, "usr/bin/.wh.mariadb": "", "usr/bin/.wh.mariadb-dump": "",
@@ -281,7 +279,8 @@ func TestUpgradeOfMySQL(t *testing.T) {
 
 // TestAKilledBackend: the database runs on, and the rack says what happened.
 func TestAKilledBackend(t *testing.T) {
-	r := startWithConda(t)
+	need.Long(t)
+	r := start(t)
 	r.BaseImages("postgres")
 	w := r.writers(postgresEngine, "killed-backend")
 	server := w.server()

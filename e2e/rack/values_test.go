@@ -1,7 +1,6 @@
 package rack
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,14 +9,10 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
-var described = flag.Bool("described", false, "run the tests of configs from the source and of logins in the manifest")
-
 func startDescribed(t *testing.T, images ...string) *rack {
-	if !*described {
-		t.Skip("needs -described")
-	}
 	r := start(t)
 	r.BaseImages(images...)
 	return r
@@ -25,6 +20,7 @@ func startDescribed(t *testing.T, images ...string) *rack {
 
 // TestDescribedFiles: what a process can do with its configs, also in a clone and after an export.
 func TestDescribedFiles(t *testing.T) {
+	need.Long(t)
 	r := startDescribed(t, "busybox", "redis")
 	src := t.TempDir()
 	for name, text := range map[string]string{
@@ -91,6 +87,7 @@ services:
 
 // TestDescribedDatabases: services log in as they would with Compose, and the data are backed up, restored and copied.
 func TestDescribedDatabases(t *testing.T) {
+	need.Long(t)
 	const password = `it's "a" $b\c/@`
 	for name, c := range map[string]struct {
 		engine
@@ -159,6 +156,7 @@ services:
 
 // TestDescribedUserFollowsThePassword: with a new password, Postgres has another user.
 func TestDescribedUserFollowsThePassword(t *testing.T) {
+	need.Long(t)
 	w := &writers{rack: startDescribed(t, "postgres"), engine: postgresEngine, app: "follows"}
 	w.program = `psql "$(cat /etc/login)" -qAtc "$q"`
 	w.mustDeployText(w.app, `configs: [{id: a, value: "host=${DB_HOST} user=${DB_USER} password=${DB_PASS} dbname=${DB_NAME}"}]

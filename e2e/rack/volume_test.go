@@ -1,7 +1,6 @@
 package rack
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -11,13 +10,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
-
-var restarts = flag.Int("restarts", 2, "how often TestServicesWithVolumes restarts its database")
 
 // TestServicesWithVolumes: what a service writes to its volume is safe from the rack's own replacements, and all of its
 // processes see it.
 func TestServicesWithVolumes(t *testing.T) {
+	need.Rack(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("busybox", "postgres")
@@ -85,7 +84,8 @@ func databaseLosesNoRow(t *testing.T, r *rack) {
 			return fmt.Sprint(n), n >= before+3
 		}, "logs", "--no-follow", "-a", app)
 	}
-	for range *restarts {
+	restarts := need.Size(2, 20)
+	for range restarts {
 		writes()
 		r.succeeds(app, "db", "restart", "db")
 	}
@@ -93,7 +93,7 @@ func databaseLosesNoRow(t *testing.T, r *rack) {
 	said := committed()
 	stored := strings.Fields(r.Must("exec", "writer", "-a", app, "--", "psql", "-Atc", "select i from t"))
 	lost := slices.DeleteFunc(slices.Clone(said), func(m []string) bool { return slices.Contains(stored, m[1]) })
-	if t.Logf("%d restarts, %d committed rows, %d lost", *restarts, len(said), len(lost)); len(lost) > 0 {
+	if t.Logf("%d restarts, %d committed rows, %d lost", restarts, len(said), len(lost)); len(lost) > 0 {
 		t.Errorf("lost: %q", lost)
 	}
 	out, code := r.Slipway("run", "db", "-a", app)

@@ -3,7 +3,6 @@ package real
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"image"
 	"image/png"
@@ -16,8 +15,6 @@ import (
 
 	"slipway/e2e/rig"
 )
-
-var all = flag.Bool("all", false, "run the apps, which takes minutes; see: make real")
 
 // password is that of the administrator of each app.
 const password = "a horse, a battery and a staple"
@@ -42,9 +39,6 @@ func start(t *testing.T, name, database string) app {
 // create starts a rack with the image of a database, and creates an app whose pages a service will have.
 func create(t *testing.T, name, service, database string) app {
 	t.Helper()
-	if !*all {
-		t.Skip("takes long; see: make real")
-	}
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	r.BaseImages(database)
 	r.Must("apps", "create", name)

@@ -22,7 +22,6 @@ type pushTimes struct {
 // passes a push through two queues on disk, and looks into an idle one only every few seconds.
 func TestBenchPush(t *testing.T) {
 	report := bench.To(t, "SLIPWAY_BENCH_PUSH")
-	*all, *giteaDir = true, cmp.Or(*giteaDir, "../../bin/tools/gitea")
 	t.Run("default", func(t *testing.T) {
 		got := timePushes(t)
 		report.Add("push to live", got.pushed, "s", "slipway deploy", got.typed,

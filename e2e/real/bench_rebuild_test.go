@@ -23,7 +23,6 @@ import (
 
 var (
 	rebuildRounds = flag.Int("rebuild-rounds", 3, "how often TestBenchRebuild measures")
-	rebuildTools  = flag.String("rebuild-tools", "../../bin/tools", "the directory that has docker, for TestBenchRebuild")
 	rebuildBeside = flag.String("rebuild-beside", "", "a directory with other programs, which TestBenchRebuild measures too")
 )
 
@@ -115,9 +114,7 @@ func redmineOnRack(t *testing.T, root, dir, bin string) rebuild {
 }
 
 func redmineOnDocker(t *testing.T, root, dir string) rebuild {
-	tools, err := filepath.Abs(*rebuildTools)
-	must(t, err)
-	d := peers.NewMachine(t, tools).StartDocker()
+	d := peers.NewMachine(t).StartDocker()
 	address := func(name string) string { return d.Must("inspect", "--format", "{{.NetworkSettings.IPAddress}}", name) }
 	d.Load("postgres:15", postgresImage(t))
 	d.Must("run", "--detach", "--name", "database", "--env", "POSTGRES_PASSWORD=password", "postgres:15")

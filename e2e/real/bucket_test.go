@@ -1,7 +1,6 @@
 package real
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,11 +16,10 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 	"slipway/e2e/rig"
 )
-
-var minioProgram = flag.String("minio", "minio", "the server of MinIO")
 
 // startMinIO starts a server with one bucket on the loopback interface.
 func startMinIO(t *testing.T) rig.Bucket {
@@ -29,7 +27,7 @@ func startMinIO(t *testing.T) rig.Bucket {
 	addr, dir := ports.Addr(t), t.TempDir()
 	b := rig.Bucket{BackupStore: api.BackupStore{Endpoint: "http://" + addr, Bucket: "backups", AccessKey: "harbour"},
 		SecretKey: "a horse and a battery"}
-	server := exec.Command(*minioProgram, "server", "--quiet", "--address", addr, "--certs-dir", t.TempDir(), dir)
+	server := exec.Command(need.Conda(t, "minio-server")+"/bin/minio", "server", "--quiet", "--address", addr, "--certs-dir", t.TempDir(), dir)
 	server.Env = append(os.Environ(), "MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
 		"MINIO_ROOT_USER="+b.AccessKey, "MINIO_ROOT_PASSWORD="+b.SecretKey)
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
@@ -74,6 +75,7 @@ func debianRoot(t *testing.T, packages ...string) (file string) {
 	}
 	part := filepath.Join(kept, "debian-12.part.tar")
 	defer os.Remove(part) // already renamed, unless something failed
+	need.Program(t, "mmdebstrap")
 	out, err := exec.Command("mmdebstrap", "--quiet", "--variant=apt", "--skip=output/dev", "--dpkgopt=force-unsafe-io",
 		`--customize-hook=printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$1/usr/sbin/policy-rc.d"`,
 		"--include="+strings.Join(append(packages, "apt"), ","), "bookworm", part).CombinedOutput()

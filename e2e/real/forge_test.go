@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -39,13 +38,10 @@ type forge struct {
 
 // startForge starts both. Gitea gets some more lines in its settings.
 func startForge(t *testing.T, cfg rig.Config, settings ...string) *forge {
-	if !*all {
-		t.Skip("takes long; see: make real")
-	}
 	f := &forge{Test: rig.Start(t, cfg), drop: new(atomic.Bool), delivered: new(atomic.Int64),
 		follower: new(atomic.Pointer[string]), pushed: new(atomic.Pointer[time.Time])}
 	f.BaseImages("busybox")
-	f.gitea = gitea.Start(t, filepath.Join(*giteaDir, "1.25.5", "bin", "gitea"), settings...)
+	f.gitea = gitea.Start(t, giteaProgram(t, "1.25.5"), settings...)
 	f.gitea.AddUser("ann")
 	f.gitea.AddUser("stranger")
 	f.token = f.gitea.AddUser("bot")

@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
 // TestGit takes a change from its push to production, on three servers: with webhooks through the router and at a
 // follower, without any, and while one leader after the other is killed.
 func TestGit(t *testing.T) {
+	need.Long(t)
 	f := startForge(t, rig.Config{Place: rig.OnLoopback, Servers: 3, Nodes: 1})
 	for _, way := range []struct{ name, poll string }{
 		{"hooks", "1h"}, {"dropped", "1s"}, {"follower", "1h"}, {"killed", "1s"},

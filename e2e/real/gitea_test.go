@@ -2,7 +2,6 @@ package real
 
 import (
 	"bufio"
-	"flag"
 	"net"
 	"net/url"
 	"os"
@@ -14,12 +13,17 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
 
-var giteaDir = flag.String("gitea", "", "a directory with VERSION/bin/gitea for two versions")
+// giteaProgram returns a version of Gitea.
+func giteaProgram(t *testing.T, version string) string {
+	return need.Conda(t, "gitea="+version) + "/bin/gitea"
+}
 
 func TestGiteaByCompose(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	forge := project{app: create(t, "gitea", "server", "postgres")}
 	for _, version := range []string{"1.25.4", "1.25.5"} {
@@ -27,7 +31,7 @@ func TestGiteaByCompose(t *testing.T) {
 			Entrypoint: []string{"entrypoint"}, Cmd: []string{"gitea", "web", "--config", "/data/gitea/conf/app.ini"},
 			Env: []string{"GITEA_WORK_DIR=/data/gitea"}, Volumes: map[string]struct{}{"/data": {}},
 		}, debianRoot(t, "git", "curl", "openssh-client"),
-			binLayer(t, "testdata/images/gitea/entrypoint", filepath.Join(*giteaDir, version, "bin/gitea")))
+			binLayer(t, "testdata/images/gitea/entrypoint", giteaProgram(t, version)))
 	}
 	ssh := ports.Addr(t)
 	_, port, _ := net.SplitHostPort(ssh) // ports has joined it

@@ -12,6 +12,7 @@ import (
 
 	"slipway/e2e/browser"
 	"slipway/e2e/gitea"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
@@ -20,10 +21,8 @@ var pictures = flag.String("pictures", "", "a directory for pictures of the page
 // TestLoginThroughGitea: a person signs in to the console in Chromium, and logs the CLI in, with Gitea as the provider.
 // Her team there gives the role.
 func TestLoginThroughGitea(t *testing.T) {
-	if !*all {
-		t.Skip("needs Gitea; see: make real")
-	}
-	forge := gitea.Start(t, filepath.Join(*giteaDir, "1.25.5/bin/gitea"))
+	need.Long(t)
+	forge := gitea.Start(t, giteaProgram(t, "1.25.5"))
 	r := rig.Start(t, rig.Config{Place: rig.OnLoopback, Servers: 1})
 	console, _, _ := strings.Cut(regexp.MustCompile(`https://\S+`).FindString(r.Must("console")), "/console/")
 	joinTeam := setUpGitea(r, forge, console)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"slipway/e2e/need"
 )
 
 // sendMail is a program that hands a mail to the core, as a mail server does.
@@ -15,6 +17,7 @@ smtplib.LMTP("mailman-core", 8024).sendmail("guest@example.org", ["crew@example.
     "From: guest@example.org\r\nTo: crew@example.com\r\nSubject: Moorings\r\nMessage-ID: <1@example.org>\r\n\r\nThe tide is high.\r\n")`
 
 func TestMailmanByCompose(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	lists := project{app: create(t, "mailman", "mailman-web", "postgres")}
 	root := debianRoot(t, "dbconfig-no-thanks", "mailman3", "python3-django-postorius", "uwsgi-plugin-python3", "curl")

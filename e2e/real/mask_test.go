@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/rig"
 )
 
 // TestGitMask gives a preview the data of its app, which the code of the pull request sees only when they are masked.
 func TestGitMask(t *testing.T) {
+	need.Long(t)
 	f := startForge(t, rig.Config{Place: rig.InOneProcess})
 	f.BaseImages("postgres")
 	f.addHost("1s")

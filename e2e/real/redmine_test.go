@@ -4,9 +4,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 func TestRedmine(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	tracker := start(t, "redmine", "postgres")
 	tracker.typed("env", "set", "SECRET_KEY_BASE="+strings.Repeat("0123456789abcdef", 4))

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 func TestWordPress(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	blog := start(t, "wordpress", "mariadb")
 	oldest, newest := versions(blog.Test, "wordpress")
@@ -53,6 +56,7 @@ func TestWordPress(t *testing.T) {
 }
 
 func TestWordPressByCompose(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	blog := project{app: create(t, "wordpress", "wordpress", "mariadb")}
 	pushDebian(blog.Test)

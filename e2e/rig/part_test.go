@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // TestThreadsEnd: a program that is bound to the tests continues when threads of the tests end, as those do that work in
 // namespaces.
 func TestThreadsEnd(t *testing.T) {
+	need.Rack(t)
 	bin := t.TempDir()
 	if err := os.WriteFile(filepath.Join(bin, "slipwayd"), []byte("#!/bin/sh\nexec sleep 600\n"), 0o700); err != nil {
 		t.Fatal(err)

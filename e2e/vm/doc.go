@@ -1,3 +1,3 @@
 // Package vm tests the installed package on a typical host: Debian with systemd and cgroup v2, in a virtual machine.
-// "make vm" runs it.
+// make long runs it.
 package vm

@@ -2,11 +2,12 @@ package vm
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 const (
@@ -15,14 +16,14 @@ const (
 	copies = "slipway ps -a hello --json | jq -r .[].id; pgrep -x httpd"
 )
 
-// TestHost tests the package on each release of Debian that SLIPWAY_VM_SUITES names.
+// TestHost tests the package on Debian 12 and 13. Their disks are kept in .vm.
 func TestHost(t *testing.T) {
-	dir, suites := os.Getenv("SLIPWAY_VM"), strings.Fields(os.Getenv("SLIPWAY_VM_SUITES"))
-	if dir == "" || len(suites) == 0 {
-		t.Skip("makes virtual machines, each of which takes ten minutes; run: make vm")
-	}
+	need.Long(t)
+	need.Containers(t)
+	need.Program(t, "qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ssh", "ss")
+	dir := filepath.Join(need.Repository(t), ".vm")
 	old, now := pack(t, "v0.0.1"), pack(t, "v0.0.2")
-	for _, suite := range suites {
+	for _, suite := range []string{"bookworm", "trixie"} {
 		t.Run(suite, func(t *testing.T) { host(t, boot(t, dir, suite), old, now) })
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
+
+	"slipway/e2e/need"
 )
 
 // smallSizes and largeEntry keep their proportions, but are a sixteenth of what they are on machines. Otherwise, most of
@@ -416,6 +418,7 @@ func TestAFailedSyncEndsTheLog(t *testing.T) {
 
 // TestAHangingDiskIsSeen: while a sync hangs, BusySince returns when the append began.
 func TestAHangingDiskIsSeen(t *testing.T) {
+	need.Race(t)
 	disk := newCrashDisk()
 	l, err := OpenOn(filepath.Join(t.TempDir(), "raft.db"), disk)
 	if err != nil {
@@ -448,6 +451,7 @@ func TestAHangingDiskIsSeen(t *testing.T) {
 // TestReadersSeeEveryEntryWhileTheTreeCatchesUp: an entry can always be read, even while it is being copied from the
 // journal to the tree.
 func TestReadersSeeEveryEntryWhileTheTreeCatchesUp(t *testing.T) {
+	need.Race(t)
 	l := open(t, filepath.Join(t.TempDir(), "raft.db"))
 	stop, done := make(chan bool), make(chan error)
 	go func() {

@@ -3,10 +3,12 @@ package containerd
 import (
 	"testing"
 
+	"slipway/e2e/need"
 	"slipway/runtime/runtimetest"
 )
 
 func TestSuite(t *testing.T) {
+	need.Rack(t)
 	h := newMachine(t).harness()
 	t.Run("Run", func(t *testing.T) { runtimetest.Run(t, h) })
 	t.Run("Confine", func(t *testing.T) { runtimetest.Confine(t, h) })

@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/runtimetest"
 )
@@ -63,6 +64,7 @@ const (
 // TestDaemonKilledAtAnyMoment: if containerd is killed at any moment in the life of a container, Remove still removes
 // everything that is left of it.
 func TestDaemonKilledAtAnyMoment(t *testing.T) {
+	need.Rack(t)
 	m := newMachine(t)
 	image := runtimetest.Image{}
 	image.Entrypoint = []string{"/guest"}

@@ -6,6 +6,7 @@ import (
 	"github.com/containerd/containerd/v2/core/leases"
 	"github.com/containerd/errdefs"
 
+	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/runtimetest"
 )
@@ -13,6 +14,7 @@ import (
 // TestTheLeaseOfSnapshots: when it expires, containers keep their snapshots, one without a container goes, and the
 // next container gets a new lease.
 func TestTheLeaseOfSnapshots(t *testing.T) {
+	need.Rack(t)
 	m, ctx := newMachine(t), t.Context()
 	e, ref := m.engine, m.push(t, runtimetest.Image{})
 	check := func(err error) {

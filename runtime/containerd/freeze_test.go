@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 const freezeVariable = "SLIPWAY_TEST_FREEZE"
@@ -32,7 +34,7 @@ func TestNobodyStaysFrozen(t *testing.T) {
 	f := testGroup(name)
 	dir := filepath.Dir(f.control)
 	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Skipf("no cgroup: %v", err)
+		need.Missing(t, "the right to make a cgroup: %v", err)
 	}
 	defer os.Remove(dir)
 	victim := exec.Command("sleep", "100")

@@ -29,6 +29,7 @@ import (
 	"slipway/api"
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/runtimetest"
 )
@@ -57,9 +58,7 @@ type machine struct {
 // stopped, and the test fails if anything is left on the machine.
 func newMachine(t *testing.T) *machine {
 	t.Helper()
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, containerd and time")
-	}
+	need.Containers(t)
 	dir, err := os.MkdirTemp("", "slwrt")
 	if err != nil {
 		t.Fatal(err)
@@ -156,7 +155,7 @@ func (m *machine) open(t *testing.T) *Engine {
 	t.Helper()
 	e, err := New(t.Context(), Config{
 		Socket: m.socket(), Namespace: m.cgroup, Dir: m.dir + "/engine", Sliplog: m.dir + "/sliplog", Init: "/usr/bin/tini-static",
-		CDI: []string{m.dir + "/cdi"}, Cgroup: m.cgroup, Runtime: *withCrun, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		CDI: []string{m.dir + "/cdi"}, Cgroup: m.cgroup, Runtime: os.Getenv(crunVariable), Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Hosts: func(host string) ([]docker.RegistryHost, error) {
 			if host != registryHost {
 				return nil, api.Errorf(api.CodeDenied, "images do not come from %s", host)

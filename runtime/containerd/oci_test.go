@@ -1,7 +1,6 @@
 package containerd
 
 import (
-	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,28 +8,27 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/runtimetest"
 )
 
-var (
-	withCrun   = flag.String("crun", "", "the path of a crun that runs all containers of the tests")
-	crunOnHost = flag.String("host-crun", "", "the path of a crun for TestWithCrun; see make crun")
-	hostTests  = flag.String("host-run", "TestSuite|TestEachKeeps|TestLimitsReach|TestLastWords|TestNobodyStays",
-		"the tests that TestWithCrun runs")
-)
+// crunVariable has the path of a crun that runs all containers of the tests.
+const crunVariable = "SLIPWAY_TEST_CRUN"
 
 // TestWithCrun runs tests with crun, on a host of e2e/hosts. That has no controllers in both versions of cgroups.
 func TestWithCrun(t *testing.T) {
-	if *crunOnHost == "" {
-		t.Skip("needs -host-crun; see make crun")
-	}
+	need.Long(t)
+	need.Containers(t)
+	crun := need.Conda(t, "crun=1.27") + "/bin/crun"
+	const tests = "TestSuite|TestEachKeeps|TestLimitsReach|TestLastWords|TestNobodyStays"
 	rig, err := hosts.New(hosts.Config{Dir: t.TempDir(), Names: []string{"crun"}, Bound: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer rig.Close()
-	cmd := rig.Host(0).Command(t.Context(), os.Args[0], "-test.v", "-test.run", *hostTests, "-crun", *crunOnHost)
+	cmd := rig.Host(0).Command(t.Context(), os.Args[0], "-test.v", "-test.run", tests)
+	cmd.Env = append(os.Environ(), crunVariable+"="+crun)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Run(); err != nil {
 		t.Error(err)
@@ -40,16 +38,14 @@ func TestWithCrun(t *testing.T) {
 // TestEachKeepsItsRuntime: an agent with another choice can use and remove the containers of the one before. If crun
 // has gone, new containers get runc.
 func TestEachKeepsItsRuntime(t *testing.T) {
-	if *withCrun == "" {
-		t.Skip("needs -crun; see make crun")
-	}
+	crun := need.Parent(t, crunVariable)
 	m := newMachine(t)
 	ref := m.push(t, runtimetest.Image{})
 	if _, err := m.engine.Pull(t.Context(), ref, nil); err != nil {
 		t.Fatal(err)
 	}
 	for id, c := range map[api.ProcessID]struct{ first, next, state string }{
-		"prunc": {"", *withCrun, "state.json"}, "pcrun": {*withCrun, "", "status"},
+		"prunc": {"", crun, "state.json"}, "pcrun": {crun, "", "status"},
 		"pgone": {m.dir + "/gone/crun", "", "state.json"},
 	} {
 		m.engine.cfg.Runtime = c.first

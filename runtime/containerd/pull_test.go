@@ -21,6 +21,7 @@ import (
 	"github.com/opencontainers/image-spec/identity"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/runtimetest"
 )
@@ -92,6 +93,7 @@ func encode(t *testing.T, v any) []byte {
 }
 
 func TestPullRefusesHostileImages(t *testing.T) {
+	need.Rack(t)
 	m := newMachine(t)
 	if _, err := m.engine.Pull(t.Context(), m.hostile(t, func(_, _, _ map[string]any) {}), nil); err != nil {
 		t.Fatalf("the image that is not changed: %v", err)
@@ -132,6 +134,7 @@ func TestPullRefusesHostileImages(t *testing.T) {
 }
 
 func TestPullAsksTheRegistryOnly(t *testing.T) {
+	need.Rack(t)
 	m := newMachine(t)
 	var asked atomic.Int32
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Add(1) }))
@@ -151,6 +154,7 @@ func TestPullAsksTheRegistryOnly(t *testing.T) {
 }
 
 func TestPullErrorsSayWhetherToTryAgain(t *testing.T) {
+	need.Rack(t)
 	m := newMachine(t)
 	for name, c := range map[string]struct {
 		answer func(http.ResponseWriter, *http.Request) bool
@@ -200,6 +204,7 @@ func status(code int) func(http.ResponseWriter, *http.Request) bool {
 // TestCutOffCreateCanBeRepeated: if an agent was killed during Create, the container can be removed and created again.
 // This is tested with only the file system, and with a container that has no task.
 func TestCutOffCreateCanBeRepeated(t *testing.T) {
+	need.Rack(t)
 	m := newMachine(t)
 	image := runtimetest.Image{}
 	image.Cmd = []string{"/guest", "exit", "0"}
@@ -261,6 +266,7 @@ func TestCutOffCreateCanBeRepeated(t *testing.T) {
 
 // TestLimitsReachTheKernel: the cgroup of a container has the limits of its spec.
 func TestLimitsReachTheKernel(t *testing.T) {
+	need.Rack(t)
 	m := newMachine(t)
 	image := runtimetest.Image{}
 	image.Cmd = []string{"/guest", "wait"}

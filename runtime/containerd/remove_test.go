@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/runtimetest"
 )
@@ -23,7 +24,7 @@ func beforeRunc(t *testing.T, line string) {
 	t.Helper()
 	runc, err := exec.LookPath("runc")
 	if err != nil {
-		t.Skip("needs runc")
+		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	script := fmt.Sprintf("#!/bin/sh\n%s\nexec %s \"$@\"\n", line, runc)
@@ -50,6 +51,7 @@ func recordRunc(t *testing.T) (calls func() string) {
 // TestRemoveKillsOnlyWhatRuns: when the main process ends, the kernel ends everything else in the container. So only a
 // container that still runs needs a runc that kills.
 func TestRemoveKillsOnlyWhatRuns(t *testing.T) {
+	need.Rack(t)
 	calls := recordRunc(t)
 	m := newMachine(t)
 	image := runtimetest.Image{}
@@ -99,6 +101,7 @@ func TestRemoveKillsOnlyWhatRuns(t *testing.T) {
 // TestRemoveWithAShimThatHangs: the shim is killed, and everything is removed, also if the daemon is slow to clean up
 // after it. So the container can start again at once.
 func TestRemoveWithAShimThatHangs(t *testing.T) {
+	need.Rack(t)
 	beforeRunc(t, `case "$*" in *" delete "*) sleep 1; esac`)
 	m := newMachine(t)
 	image := runtimetest.Image{}

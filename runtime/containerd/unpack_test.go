@@ -18,6 +18,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/runtime/runtimetest"
 )
 
@@ -55,6 +56,7 @@ func (m *machine) unpacked(t *testing.T, name string) []string {
 }
 
 func TestPullUnpacksLayersWhileTheyArrive(t *testing.T) {
+	need.Rack(t)
 	m := newMachine(t)
 	t.Run("only the files are kept, with their modes", func(t *testing.T) {
 		defer syscall.Umask(syscall.Umask(0o077))

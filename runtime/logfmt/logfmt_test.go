@@ -423,7 +423,7 @@ func TestOnAFullDiskTheOldestLinesGo(t *testing.T) {
 	}
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	defer full.Close()
 	w.mu.Lock()

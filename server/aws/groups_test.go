@@ -17,6 +17,7 @@ import (
 	"slipway/api"
 	phases "slipway/api/pools"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
 	"slipway/server/pools"
@@ -161,6 +162,7 @@ func (f *fleet) cloudOf() *state.TargetGroups {
 // the pool needs, and ends the one that the rack has drained. The load balancer sends connections to these machines, and
 // none is cut off.
 func TestGroupNeverHasTwo(t *testing.T) {
+	need.NoRace(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {

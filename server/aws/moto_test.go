@@ -16,6 +16,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
@@ -87,6 +88,7 @@ func (m *atMoto) remove(names string) {
 // TestAtMoto: an emulator that others wrote accepts what the rack sends to create, change, restore, take over and delete.
 // It has no endpoints for memcached, and never finishes deleting a cache.
 func TestAtMoto(t *testing.T) {
+	need.Long(t)
 	m, ctx := startAtMoto(t), t.Context()
 	ready := func(r *state.ManagedResource) bool { return r.Usable() && r.Phase == managed.Ready }
 	all := map[api.ResourceName]map[string]string{

@@ -17,6 +17,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
 )
@@ -182,6 +183,7 @@ func (r *rack) holds(created int, names ...string) {
 // TestNeverTwoAndNoneForgotten: whenever leaders die, calls fail and answers are lost, there is one of each resource, with
 // a record, and it is deleted only by name.
 func TestNeverTwoAndNoneForgotten(t *testing.T) {
+	need.NoRace(t)
 	all := map[api.ResourceName]map[string]string{
 		"db": {"type": "rds-postgres"}, "cache": {"type": "elasticache-redis", "encrypted": "true"}, "pages": {"type": "elasticache-memcached"},
 		"files": {"type": "s3", "versioning": "true"}, "jobs": {"type": "sqs", "visibilityTimeout": "60"},

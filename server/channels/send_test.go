@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/await"
 	"slipway/e2e/mailbox"
+	"slipway/e2e/need"
 )
 
 var sender = Sender{Now: func() time.Time { return noon }}
@@ -157,9 +157,7 @@ func TestTheGuardRefusesWhenDialling(t *testing.T) {
 
 // TestTheGuardClosesLinkLocalAddresses has a listener at one, in a namespace that leads nowhere.
 func TestTheGuardClosesLinkLocalAddresses(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	runtime.LockOSThread() // for good: the thread ends with the test, and the namespace with it
 	must := func(err error) {
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/need"
 )
 
 // answers checks the status and the text of an answer. A text with a ! in front must not be there.
@@ -75,6 +76,7 @@ func TestEveryFormHasOneEffect(t *testing.T) {
 }
 
 func TestAnOvertakenFormIsRefused(t *testing.T) {
+	need.Race(t)
 	u, f := newUser(t)
 	for path := range actions() {
 		address, fields := u.form(path)
@@ -98,6 +100,7 @@ func TestAnOvertakenFormIsRefused(t *testing.T) {
 
 // TestAFormThatOvertakesItselfHasOneEffect: its first answer was lost, and another server gets it again.
 func TestAFormThatOvertakesItselfHasOneEffect(t *testing.T) {
+	need.Race(t)
 	u, f := newUser(t)
 	address, fields := u.form("apps/{app}/data/restore")
 	u.post(address, fields)
@@ -115,6 +118,7 @@ func TestAFormThatOvertakesItselfHasOneEffect(t *testing.T) {
 
 // TestAnOvertakenFormShowsTheNewSettings: with the old ones, the next send would undo the other change.
 func TestAnOvertakenFormShowsTheNewSettings(t *testing.T) {
+	need.Race(t)
 	u, _ := newUser(t)
 	for path, names := range map[string]string{"apps/{app}/scale": "count cpu memory", "nodes/{node}/change": "pool labels",
 		"pools/change": "min max headroom", "certificates/authority": "directory email"} {
@@ -236,6 +240,7 @@ func TestScaleChangesOnlyWhatWasChanged(t *testing.T) {
 }
 
 func TestPagesDoNotWaitForNodesOrDNS(t *testing.T) {
+	need.Race(t)
 	u, f := newUser(t)
 	answers(t, u.get("apps/shop/domains?wait=1"), http.StatusOK, "leads here", `is ok">valid`)
 	f.silent, u.c.hurry = true, 0

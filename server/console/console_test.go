@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 // site is a console with a client that has signed in.
@@ -97,6 +99,7 @@ func TestTextStaysText(t *testing.T) {
 
 // TestAStreamContinues: a browser gets only what it does not have yet.
 func TestAStreamContinues(t *testing.T) {
+	need.Race(t)
 	s := newSite(t)
 	_, body := s.get(t, "apps/shop/deployments/D12")
 	_, after, _ := strings.Cut(body, `data-known="`)

@@ -17,12 +17,13 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/browser"
+	"slipway/e2e/need"
 )
 
 var (
 	pictures = flag.String("pictures", "", "write pictures of all pages to this directory")
 	only     = flag.String("only", "", "look only at pages whose names match")
-	widths   = flag.String("widths", "390", "look at the pages in windows of these widths, such as 390,1024,1440")
+	widths   = flag.String("widths", "", "look at the pages in windows of these widths, such as 390,1024,1440")
 	sound    = flag.Bool("sound", false, "look at a rack without troubles")
 	audit    = flag.Bool("audit", true, "let axe check the pages")
 )
@@ -53,9 +54,6 @@ var awaited = map[string]string{"apps-processes-shell": "app@web", "no-shell": "
 
 // look opens a console in a browser, as an admin. It returns the address of the console.
 func look(t *testing.T, f *fakeRack) (*browser.Browser, string) {
-	if testing.Short() {
-		t.Skip("a browser takes long")
-	}
 	f.now = time.Now()
 	server := httptest.NewUnstartedServer(open(Config{Conn: serveRack(t, f), Now: func() time.Time { return f.now },
 		Log: slog.New(slog.DiscardHandler), Read: readNothing, Uploads: t.TempDir()}, os.DirFS("files")))
@@ -77,6 +75,7 @@ func picture(b *browser.Browser, name string) {
 
 // TestPages looks at every page and form. The second window is dark. Forms are all alike, so they get one window.
 func TestPages(t *testing.T) {
+	need.Time(t)
 	b, console := look(t, &fakeRack{sound: *sound})
 	all := addresses()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -87,7 +86,7 @@ func TestPages(t *testing.T) {
 		if says := awaited[name]; says != "" {
 			b.Await(says)
 		}
-		for i, width := range strings.Split(*widths, ",") {
+		for i, width := range strings.Split(cmp.Or(*widths, need.Size("390,1440", "390,1024,1440")), ",") {
 			if i > 0 && strings.HasPrefix(name, "form-") && *only == "" {
 				break
 			}
@@ -106,6 +105,7 @@ func TestPages(t *testing.T) {
 
 // TestDialogs: a form opens over its page, and keeps what was typed and chosen when it is refused.
 func TestDialogs(t *testing.T) {
+	need.Time(t)
 	f := &fakeRack{refusals: map[string]error{"CreateBuild": api.Errorf(api.CodeInvalid, "required env: KEY")}}
 	b, console := look(t, f)
 	b.Look(1440, false)
@@ -160,6 +160,7 @@ func TestDialogs(t *testing.T) {
 
 // TestLinesArrive: the page with logs shows the lines that its stream brings, also if the page grows before they come.
 func TestLinesArrive(t *testing.T) {
+	need.Time(t)
 	b, console := look(t, &fakeRack{})
 	b.Go(console + "apps/shop/logs?find=order")
 	b.Await("order sent")

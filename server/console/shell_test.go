@@ -17,6 +17,7 @@ import (
 
 	"slipway/e2e/await"
 	"slipway/e2e/browser"
+	"slipway/e2e/need"
 )
 
 func waitFor(t *testing.T, what string, is func() bool) {
@@ -37,9 +38,7 @@ func TestXterm(t *testing.T) {
 
 // TestTerminal uses a shell as people do.
 func TestTerminal(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a browser takes long")
-	}
+	need.Time(t)
 	f := &fakeRack{now: time.Now()}
 	server := httptest.NewUnstartedServer(New(Config{Conn: serveRack(t, f), Now: time.Now,
 		Log: slog.New(slog.DiscardHandler)}))
@@ -126,6 +125,7 @@ func told(t *testing.T, conn *websocket.Conn) (output string, end ending) {
 
 // TestWhoMayEnter: only those who may run commands get a shell, and only from pages of the console.
 func TestWhoMayEnter(t *testing.T) {
+	need.Race(t)
 	s := newSite(t)
 	for secret, want := range map[string]string{"viewer": "may not run commands", "stranger": "token is not known"} {
 		conn, err := s.enter(t, "pqckiqeowoa", secret, s.URL)
@@ -154,6 +154,7 @@ func TestWhoMayEnter(t *testing.T) {
 
 // TestShellsEnd: a shell says how it has ended, and ends with its tab.
 func TestShellsEnd(t *testing.T) {
+	need.Race(t)
 	s := newSite(t)
 	for _, c := range []struct {
 		process, typed string
@@ -199,6 +200,7 @@ func write(t *testing.T, conn *websocket.Conn, text string) {
 
 // TestSlowBrowsers: a command waits for a browser that does not show its output, so that it fills no memory.
 func TestSlowBrowsers(t *testing.T) {
+	need.Race(t)
 	s := newSite(t)
 	conn, err := s.enter(t, "pqckiqeowoa", "pass", s.URL)
 	if err != nil {

@@ -41,7 +41,7 @@ func FuzzImport(f *testing.F) {
 		if name == "" { // content is the whole archive
 			b.Write(content)
 		} else if described && !write(buildFile, []byte(`{"manifest":"services: {}"}`)) || !write(name, content) || w.Close() != nil || z.Close() != nil {
-			t.Skip("no name of a file")
+			return // no name of a file
 		}
 		s := &Server{cfg: Config{Images: takesImages{}}}
 		found, _, err := s.readBuild(t.Context(), "shop", &b)

@@ -45,7 +45,7 @@ func FuzzRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		r, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(raw)))
 		if err != nil {
-			t.Skip("net/http answers")
+			return // net/http answers
 		}
 		w := httptest.NewRecorder()
 		a.ServeHTTP(w, r)

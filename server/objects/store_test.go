@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 func open(t *testing.T) *Store {
@@ -158,9 +159,7 @@ func TestCollectKeepsWhatIsNeededOrYoung(t *testing.T) {
 // store works again.
 func TestFullDiskIsSaid(t *testing.T) {
 	t.Parallel()
-	if os.Getuid() != 0 {
-		t.Skip("needs root to mount a small disk")
-	}
+	need.Root(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=8m"); err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/bind"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
@@ -136,6 +137,7 @@ func TestProvidersWithAnAPI(t *testing.T) {
 }
 
 func TestBIND(t *testing.T) {
+	need.Long(t)
 	var lines []string
 	for _, o := range others {
 		lines = append(lines, strings.Join(o[:], " "))

@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 const bigSize = 4 << 20
@@ -312,6 +313,7 @@ func TestSlowPeerIsLeft(t *testing.T) {
 // TestManyPullsShareOneFetch: if many clients pull a blob at the same time, the server fetches it only once, and each
 // client gets all bytes that it asked for.
 func TestManyPullsShareOneFetch(t *testing.T) {
+	need.Race(t)
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	a, b := c.members[0], c.members[1]
@@ -372,6 +374,7 @@ func TestManyPullsShareOneFetch(t *testing.T) {
 
 // TestClientsThatLeave: when the last client of a fetch disconnects, the fetch ends and leaves nothing behind.
 func TestClientsThatLeave(t *testing.T) {
+	need.Race(t)
 	t.Parallel()
 	c := newCluster(t, 2, func(config *Config) { config.PeerIdle = time.Minute })
 	a, b := c.members[0], c.members[1]

@@ -24,6 +24,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 )
 
@@ -250,6 +251,7 @@ func TestFollowKeepsWhatIsPulled(t *testing.T) {
 // TestGCBesideReplication: GC deletes no part of an image while it is being replicated, even if the state does not name
 // the image.
 func TestGCBesideReplication(t *testing.T) {
+	need.Race(t)
 	t.Parallel()
 	c := newCluster(t, 2, nil) // no grace at all
 	a, b := c.members[0], c.members[1]

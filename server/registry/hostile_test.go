@@ -22,6 +22,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // do sends a request as admin. header has names and values in turn.
@@ -212,9 +213,7 @@ func TestUnfinishedUploadIsGivenUp(t *testing.T) {
 // deleted. Then the registry works as before.
 func TestUploadThatFillsTheDisk(t *testing.T) {
 	t.Parallel()
-	if os.Getuid() != 0 {
-		t.Skip("needs root to mount a small disk")
-	}
+	need.Root(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=128m"); err != nil {
 		t.Fatal(err)

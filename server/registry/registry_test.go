@@ -25,6 +25,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // testRegistry is a registry under test, with its address and its directory.
@@ -349,6 +350,7 @@ func TestGCOfAnEmptyRegistry(t *testing.T) {
 
 // TestGCBesidePushes: GC deletes nothing that a client has just pushed.
 func TestGCBesidePushes(t *testing.T) {
+	need.Race(t)
 	t.Parallel()
 	r := newTestRegistry(t, func(c *Config) { c.Grace = time.Hour })
 	ctx, cancel := context.WithCancel(t.Context())

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"slipway/e2e/need"
 	"slipway/server/registry/peers"
 )
 
@@ -45,6 +46,7 @@ func TestSpreadDoesNotWait(t *testing.T) {
 
 // TestSpreadGoesOn: if the caller of Spread stops waiting, Follow completes the copy.
 func TestSpreadGoesOn(t *testing.T) {
+	need.Race(t)
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	a, b := c.members[0], c.members[1]

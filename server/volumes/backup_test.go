@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
@@ -163,7 +164,7 @@ func TestNoRoomOnANode(t *testing.T) {
 		dir := filepath.Join(r.dir, node)
 		r.check(os.MkdirAll(dir, 0o755))
 		if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, map[string]string{"n1": "size=3m", "n2": "size=1m"}[node]); err != nil {
-			t.Skipf("no small disk: %v", err)
+			need.Missing(t, "root, to mount a small disk: %v", err)
 		}
 		t.Cleanup(func() { r.check(syscall.Unmount(dir, syscall.MNT_DETACH)) })
 	}
@@ -186,9 +187,7 @@ UPDATE accounts SET n = n - 1, pad = randomblob(3000) WHERE id % 50 = 25; COMMIT
 
 // writeSQLite lets the real sqlite3 write to a database in the volume, until stop is called.
 func (r *rack) writeSQLite(mode string) (p *os.Process, stop func()) {
-	if _, err := exec.LookPath("sqlite3"); err != nil {
-		r.t.Skip("install sqlite3")
-	}
+	need.Program(r.t, "sqlite3")
 	cmd := exec.Command("sqlite3", "-bail", r.data()+"/db")
 	in, err := cmd.StdinPipe()
 	r.check(err)
@@ -247,6 +246,7 @@ func TestSQLiteIsWholeUnderWrites(t *testing.T) {
 
 // TestAFreezeHasALimit: a backup that cannot finish within it lets the process go on, and says that it is torn.
 func TestAFreezeHasALimit(t *testing.T) {
+	need.Race(t)
 	t.Parallel()
 	r := newRack(t)
 	r.agent("n1", time.Nanosecond)

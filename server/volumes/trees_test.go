@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
@@ -73,9 +74,7 @@ func (r *rack) equals(want []string) {
 
 // oddities fills the volume with everything that a file system has.
 func (r *rack) oddities() {
-	if os.Getuid() != 0 {
-		r.t.Skip("only root can give files to others")
-	}
+	need.Root(r.t)
 	at := func(name string) string { return filepath.Join(r.data(), name) }
 	for i, name := range []string{"a/b", "a.b", "a b\n\\*", "-", "\xff\xfe", "ü", strings.Repeat("x", 255), "locked/secret", "suid"} {
 		r.write(name, noise(uint64(i), i*1000))

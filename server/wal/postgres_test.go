@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // begun returns an archive with a base backup of a server that has the table t with row 1.
@@ -22,12 +23,6 @@ func begun(t *testing.T) (*kept, *server, *following) {
 	f := a.follow(db)
 	a.base(f)
 	return a, db, f
-}
-
-func skipUnlessLong(t *testing.T) {
-	if !*long {
-		t.Skip("needs -archives")
-	}
 }
 
 func TestRestoreToATime(t *testing.T) {
@@ -128,7 +123,7 @@ func TestFailovers(t *testing.T) {
 		t.Fatalf("there are %d histories, with the windows %v", len(c), c.windows())
 	}
 	a.has(a.latest(), "1 2 3 4 5")
-	if *long {
+	if need.Size(false, true) {
 		a.has(a.at(early), "1 2")
 		p, err := a.catalog().marked(api.Mark{Position: api.Position{History: f.history, Timeline: 1, LSN: uint64(lost.at)}})
 		a.check(err)
@@ -142,7 +137,7 @@ func TestFailovers(t *testing.T) {
 
 // TestHistoriesNeverMix: even if the state does not say that the data were replaced.
 func TestHistoriesNeverMix(t *testing.T) {
-	skipUnlessLong(t)
+	need.Long(t)
 	a, db, f := begun(t)
 	fork := moment()
 	db.sql(insert(2))
@@ -180,7 +175,7 @@ func TestHistoriesNeverMix(t *testing.T) {
 
 // TestAFullVault: the server keeps the WAL up to its limit, and what is beyond that becomes a gap.
 func TestAFullVault(t *testing.T) {
-	skipUnlessLong(t)
+	need.Long(t)
 	a, db, f := begun(t)
 	if held := db.sql("SELECT pg_size_bytes(current_setting('max_slot_wal_keep_size')) / 1048576"); f.held < 128*api.MiB ||
 		held != strconv.Itoa(int(f.held/api.MiB)) {
@@ -221,7 +216,7 @@ func TestAFullVault(t *testing.T) {
 
 // TestACrashInARecord: Postgres does not take back the part of a record that it has sent.
 func TestACrashInARecord(t *testing.T) {
-	skipUnlessLong(t)
+	need.Long(t)
 	a, db, f := begun(t)
 	a.fails(f.cut(), "connection")
 	last := db.sql("SELECT pg_logical_emit_message(true, 'x', repeat('long ', 500000)) IS NULL \\g /dev/null\n" +
@@ -234,7 +229,7 @@ func TestACrashInARecord(t *testing.T) {
 }
 
 func TestProofs(t *testing.T) {
-	skipUnlessLong(t)
+	need.Long(t)
 	a, db, f := begun(t)
 	judge := func(want verdict, words ...string) {
 		t.Helper()
@@ -279,7 +274,7 @@ func TestProofs(t *testing.T) {
 }
 
 func TestJoinedPiecesRestoreTheSame(t *testing.T) {
-	skipUnlessLong(t)
+	need.Long(t)
 	a, db, f := begun(t)
 	var middle time.Time
 	for n := 2; n < 2+joinMin; n++ {

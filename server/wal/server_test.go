@@ -10,7 +10,6 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -21,13 +20,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/server/remote"
 	"slipway/server/vault"
 )
 
 var (
 	programs = flag.String("postgres", "/usr/lib/postgresql/15/bin", "the directory with the programs of Postgres")
-	long     = flag.Bool("archives", false, "also run the long tests with Postgres")
 )
 
 // server is a data directory on this machine, and a Postgres that may run on it. It listens only on its socket.
@@ -39,10 +38,8 @@ type server struct {
 
 func newServer(t *testing.T) *server {
 	t.Helper()
-	_, err := os.Stat(filepath.Join(*programs, "postgres"))
-	if _, unknown := user.Lookup("postgres"); err != nil || unknown != nil || os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root, and the programs and the user of Postgres")
-	}
+	need.Root(t)
+	need.Program(t, filepath.Join(*programs, "postgres"))
 	dir, err := os.MkdirTemp("", "slipway-wal-")
 	if err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"runtime"
 	"strings"
 	"syscall"
@@ -14,14 +13,14 @@ import (
 	"github.com/moby/buildkit/util/network"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"slipway/e2e/need"
 )
 
 // inHub runs f in a new network namespace that is set up as a hub.
 func inHub(t *testing.T, f func() error) {
 	t.Helper()
-	if os.Geteuid() != 0 || testing.Short() {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine, and the hub with it

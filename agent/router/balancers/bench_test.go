@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // loadVar makes the test binary a client and a process for BenchmarkShortConnections.
@@ -69,9 +70,7 @@ func cpuTime() time.Duration {
 
 // TestLoad is the clients and the process for BenchmarkShortConnections.
 func TestLoad(t *testing.T) {
-	if os.Getenv(loadVar) == "" {
-		t.Skip("only for BenchmarkShortConnections")
-	}
+	need.Parent(t, loadVar)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

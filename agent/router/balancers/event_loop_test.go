@@ -22,6 +22,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // echo is a copy that sends back what it gets, but begins to read only when it may.
@@ -70,9 +71,7 @@ func TestEveryByteArrives(t *testing.T) {
 	for _, small := range []bool{false, true} {
 		t.Run(fmt.Sprintf("small buffers %v", small), func(t *testing.T) {
 			if small {
-				if os.Geteuid() != 0 {
-					t.Skip("needs a network of its own, and root")
-				}
+				need.Root(t)
 				tight(t)
 			}
 			may := make(chan struct{})

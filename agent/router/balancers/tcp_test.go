@@ -276,7 +276,7 @@ func FuzzProxyHeader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		c, err := net.Dial("tcp", front.Addr().String())
 		if err != nil {
-			t.Skip(err)
+			return // the fuzzer has used up the ports
 		}
 		defer c.Close()
 		in, err := front.Accept()

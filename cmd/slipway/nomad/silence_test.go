@@ -1,8 +1,8 @@
 package nomad
 
 import (
-	"flag"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
-)
 
-var corpus = flag.String("corpus", "", "a file with the paths of more job files, one in each line")
+	"slipway/e2e/need"
+)
 
 // edit is a change of one value, or the removal of an empty block.
 type edit struct {
@@ -124,11 +124,13 @@ var withoutValue = regexp.MustCompile(`variable "([^"]+)" has no value;`)
 
 // TestCorpus reads the job files of others. Variables without a value get a stand-in.
 func TestCorpus(t *testing.T) {
-	if *corpus == "" {
-		t.Skip("needs -corpus")
+	need.Long(t)
+	corpus := os.Getenv("SLIPWAY_NOMAD_JOBS")
+	if corpus == "" {
+		need.Missing(t, "job files of others: set SLIPWAY_NOMAD_JOBS to a file with a path in each line")
 	}
 	counts := map[string]int{}
-	for name := range strings.Lines(readFile(t, *corpus).Text) {
+	for name := range strings.Lines(readFile(t, corpus).Text) {
 		f, o := readFile(t, strings.TrimSpace(name)), Options{Vars: map[string]string{}}
 		app, err := Read(f, o)
 		for _, m := range withoutValue.FindAllStringSubmatch(fmt.Sprint(err), -1) {

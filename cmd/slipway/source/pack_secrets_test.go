@@ -3,9 +3,11 @@ package source
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -38,8 +40,14 @@ func TestPackNeverSendsARack(t *testing.T) {
 // read the data of the rack, but can still pack the app.
 func TestPackLeavesOutARackThatOnlyRootReads(t *testing.T) {
 	t.Parallel()
-	if os.Getuid() == 0 {
-		t.Skip("root reads everything")
+	if os.Getuid() == 0 { // root reads everything
+		again := exec.Command("/proc/self/exe", "-test.run", "^"+t.Name()+"$")
+		again.Dir, again.Env = "/", []string{}
+		again.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
+		if out, err := again.CombinedOutput(); err != nil {
+			t.Fatalf("as nobody: %v\n%s", err, out)
+		}
+		return
 	}
 	dir := writeTree(t, t.TempDir(), map[string]string{"a": "x", "data/machine/machine.pem": "canary"})
 	closed := filepath.Join(dir, "data/machine")

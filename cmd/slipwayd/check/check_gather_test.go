@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
 
@@ -133,9 +134,7 @@ func (r checkReport) find(check, object string) finding {
 // TestCheckThisMachine checks the machine of the test. It compares the report with what the test knows, and makes sure
 // that the command leaves nothing behind.
 func TestCheckThisMachine(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("takes the ports of a node, and needs root for a network where they are nobody's")
-	}
+	need.Root(t)
 	dir := t.TempDir()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -254,9 +253,7 @@ func TestCheckFindsTheHolder(t *testing.T) {
 
 // TestCheckTellsErrorsOfPeersApart: the check distinguishes why a peer cannot be reached.
 func TestCheckTellsErrorsOfPeersApart(t *testing.T) {
-	if _, err := exec.LookPath("nft"); err != nil {
-		t.Skip("nft is not installed")
-	}
+	need.Program(t, "nft")
 	inNetwork(t, func(ctx context.Context) error {
 		lo, err := netlink.LinkByName("lo")
 		if err != nil {
@@ -285,12 +282,10 @@ func TestCheckTellsErrorsOfPeersApart(t *testing.T) {
 }
 
 func TestCheckSaysWhatLosesData(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("takes the ports of a server, and needs root for a network where they are nobody's")
-	}
+	need.Root(t)
 	var fs unix.Statfs_t
 	if err := unix.Statfs("/dev/shm", &fs); err != nil || fs.Type != unix.TMPFS_MAGIC {
-		t.Skip("/dev/shm is no tmpfs here")
+		need.Missing(t, "a tmpfs at /dev/shm")
 	}
 	doc, failed := checked(t, "--role", "server", "--listen", "127.0.0.1", "--dir", "/dev/shm/slipway-check-test")
 	if f := doc.find("directory", "/dev/shm/slipway-check-test"); !errors.Is(failed, errUnfit) || f.Status != statusFailed || !strings.Contains(f.Message, "tmpfs") {
@@ -334,9 +329,7 @@ func TestCheckRefusesWrongWords(t *testing.T) {
 // inNetwork runs f in a new network namespace.
 func inNetwork(t *testing.T, f func(context.Context) error) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root to make a network namespace")
-	}
+	need.Root(t)
 	done := make(chan error)
 	go func() {
 		goruntime.LockOSThread() // never unlocked: the namespace ends with the thread
@@ -420,9 +413,7 @@ func TestOwnerIsOfThisNetwork(t *testing.T) {
 // TestCheckFindsFirewalls creates a firewall rule that drops packets, applies the fix that the check suggests, and
 // checks again.
 func TestCheckFindsFirewalls(t *testing.T) {
-	if _, err := exec.LookPath("nft"); err != nil {
-		t.Skip("nft is not installed")
-	}
+	need.Program(t, "nft")
 	inNetwork(t, dropAndAccept)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // asDaemon is the environment variable that makes TestAsDaemon run as a daemon.
@@ -19,9 +20,7 @@ const asDaemon = "SLIPWAY_TEST_AS_DAEMON"
 
 // TestAsDaemon is not a test: it runs as a daemon whose program is the same as that of its supervisor.
 func TestAsDaemon(t *testing.T) {
-	if os.Getenv(asDaemon) == "" {
-		t.Skip("for other tests")
-	}
+	need.Parent(t, asDaemon)
 	time.Sleep(time.Minute) // it runs until it is stopped
 }
 
@@ -31,7 +30,7 @@ func TestAsDaemon(t *testing.T) {
 func TestDaemonOfAnotherVersionIsReplaced(t *testing.T) {
 	sleep, err := exec.LookPath("sleep")
 	if err != nil {
-		t.Skip("needs sleep")
+		t.Fatal(err)
 	}
 	t.Setenv(asDaemon, "1")
 	self, err := os.Executable()
@@ -84,7 +83,7 @@ func TestDaemonOfAnotherVersionIsReplaced(t *testing.T) {
 func TestADaemonThatEndsIsStartedAgain(t *testing.T) {
 	sleep, err := exec.LookPath("sleep")
 	if err != nil {
-		t.Skip("needs sleep")
+		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	d := &Daemon{Name: "router", PIDFile: filepath.Join(dir, "pid"), LogFile: filepath.Join(dir, "log"), Args: []string{sleep, "600"}}

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"slipway/e2e/need"
 )
 
 func TestBusyboxIsSoundAndDeterministic(t *testing.T) {
@@ -34,9 +36,7 @@ func TestBusyboxIsSoundAndDeterministic(t *testing.T) {
 
 func TestGolangIsCached(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("packs a toolchain")
-	}
+	need.Time(t)
 	cache := t.TempDir()
 	a, err := Golang(cache)
 	if err != nil {
@@ -84,7 +84,7 @@ func TestGolangIsCached(t *testing.T) {
 func TestServiceIsKept(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat(listsDir); err != nil {
-		t.Skip("needs the package lists of Debian")
+		need.Missing(t, "the package lists of Debian: run apt-get update")
 	}
 	cache := t.TempDir()
 	kept, err := cachedLayer(cache, "redis-1.2.3-"+goruntime.GOARCH, func(w *tar.Writer) error { return addText(w, "kept", "yes") })

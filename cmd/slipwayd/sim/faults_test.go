@@ -4,12 +4,13 @@ import (
 	"flag"
 	"fmt"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 var (
 	seed  = flag.Uint64("seed", 0, "run this one seed instead of the usual ones")
 	tries = flag.Uint64("tries", 1, "with -seed: run so many, from that one on, until one breaks something")
-	hours = flag.Int("hours", 12, "simulated hours in all")
 )
 
 // regressions are more seeds to run, which once broke something.
@@ -27,7 +28,7 @@ func TestFaults(t *testing.T) {
 		return
 	}
 	var seeds []uint64
-	for s := uint64(1); s <= uint64(max(1, *hours/each)); s++ {
+	for s := uint64(1); s <= need.Size[uint64](12, 1000)/each; s++ {
 		seeds = append(seeds, s)
 	}
 	for _, s := range append(seeds, regressions...) {
@@ -55,7 +56,7 @@ func TestSameSeedSameHistory(t *testing.T) {
 		r := Run(Config{Seed: seed, Servers: 3, Nodes: 5, Hours: 1, Faults: Faults, Trace: true})
 		return r.Text() + r.Trace
 	}
-	for seed := uint64(42); seed < uint64(42+min(*hours/each, 12)); seed++ { // a random difference may not show with every seed
+	for seed := uint64(42); seed < 42+need.Size[uint64](4, 12); seed++ { // a random difference may not show with every seed
 		if a, b := history(seed), history(seed); a != b {
 			t.Fatalf("two runs of seed %d differ", seed)
 		}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"maps"
 	"slices"
 	"strings"
@@ -9,10 +8,9 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
-
-var ledgers = flag.Uint64("ledgers", 12, "how many databases with standbys to simulate")
 
 // ledgerFaults are the faults of a rack that matter to a database.
 var ledgerFaults = []string{
@@ -22,7 +20,7 @@ var ledgerFaults = []string{
 // TestStandbys: under all faults, no acknowledged commit is lost, and no two primaries acknowledge. When the faults end, the
 // database gets all its copies again.
 func TestStandbys(t *testing.T) {
-	first, count := uint64(1), *ledgers
+	first, count := uint64(1), need.Size[uint64](12, 1000)
 	if *seed != 0 {
 		first, count = *seed, *tries
 	}

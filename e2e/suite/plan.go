@@ -1,0 +1,196 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+
+	"slipway/e2e/need"
+)
+
+// job is one run of go test.
+type job struct {
+	name     string
+	target   target
+	flags    []string // of go test
+	packages []string // in the order in which they start
+	args     []string // of the test program
+	env      []string
+}
+
+// sameCases gives properties the same cases in each run. make long looks for new ones.
+const sameCases = "RAPID_SEED=1"
+
+// together lets more packages run at once than there are processors, because many tests wait most of the time.
+func together() string { return fmt.Sprint("-p=", runtime.NumCPU()+1) }
+
+// quickJobs are those of make test.
+func quickJobs(all packages) []job {
+	tests := all.having(func(t test) bool { return t.home == inTest })
+	return []job{{
+		name: "quick tests", target: inTest, flags: []string{"-short", together(), "-timeout=20m"},
+		packages: packagesOf(tests), env: []string{sameCases},
+	}}
+}
+
+// leftOver says what make test leaves to the other targets.
+func leftOver(all packages) string {
+	ci := all.having(func(t test) bool { return t.inCI })
+	long := all.having(func(t test) bool { return t.inLong })
+	return fmt.Sprintf("Left to make ci: %d tests that need a rack or time, the linter, the race detector, fuzzing.\n"+
+		"Left to make long: %d tests and benchmarks that take minutes.\n", len(ci), len(long))
+}
+
+// builder is the package whose tests build the programs of all versions. They run before any rack: each daemon of a
+// rack has a session of its own, so the kernel gives it as much processor time as all compilers together.
+const builder = "e2e/programs"
+
+// ciJobs are those of make ci. turn chooses what is fuzzed.
+func ciJobs(all packages, turn int) []job {
+	var whole, marked, onRacks, builds, plain []test
+	for _, p := range all {
+		for _, t := range p.tests {
+			raced := p.racedWhole() && !t.rack
+			switch {
+			case t.home != inTest && t.home != inCI:
+			case t.race:
+				marked = append(marked, t)
+			case raced:
+				whole = append(whole, t)
+			case p.racedWhole():
+				onRacks = append(onRacks, t)
+			}
+			switch {
+			case !t.inCI || raced || t.race:
+			case p.path == builder:
+				builds = append(builds, t)
+			default:
+				plain = append(plain, t)
+			}
+		}
+	}
+	jobs := []job{
+		underRace(job{name: "race detector", flags: []string{"-skip=" + pattern(onRacks)}, packages: packagesOf(whole)}),
+		underRace(named("race detector, marked tests", marked)),
+		named("programs", builds),
+		named("racks and slow tests", plain),
+	}
+	for i := range jobs {
+		jobs[i].target = inCI
+		jobs[i].flags = append(jobs[i].flags, together(), "-timeout=40m")
+		jobs[i].env = append(jobs[i].env, sameCases)
+	}
+	fuzzers := all.having(func(t test) bool { return t.is("Fuzz") })
+	const atOnce = 3 // of 20 seconds each
+	for i := range min(atOnce, len(fuzzers)) {
+		jobs = append(jobs, fuzzing(fuzzers[(turn*atOnce+i)%len(fuzzers)], inCI))
+	}
+	return slices.DeleteFunc(jobs, func(j job) bool { return len(j.packages) == 0 })
+}
+
+// racedWhole reports whether make ci runs all tests of a package under the race detector. The tests below cmd, e2e and
+// the other folders mostly drive programs, which the detector does not see.
+func (p pkg) racedWhole() bool {
+	top, _, _ := strings.Cut(p.path, "/")
+	return p.goroutines && !p.racedInPart() && slices.Contains([]string{"agent", "api", "raftstore", "runtime", "server"}, top)
+}
+
+func (p pkg) racedInPart() bool {
+	return slices.ContainsFunc(p.tests, func(t test) bool { return t.race })
+}
+
+// longJobs are those of make long, one for each test. Then come the jobs that repeat quick tests more thoroughly.
+func longJobs(all packages) (jobs []job) {
+	for _, p := range all {
+		for _, t := range p.tests {
+			if t.inLong && !t.is("Benchmark") {
+				jobs = append(jobs, longTest(t))
+			}
+		}
+	}
+	for _, p := range all {
+		one := []string{p.path}
+		if p.racedInPart() {
+			jobs = append(jobs, underRace(job{name: p.path + " race", packages: one}))
+		}
+		if p.properties {
+			jobs = append(jobs, job{name: p.path + " properties", flags: []string{"-short"}, packages: one,
+				env: []string{"RAPID_CHECKS=1000"}})
+		}
+		if slices.ContainsFunc(p.tests, func(t test) bool { return t.is("Benchmark") }) {
+			jobs = append(jobs, job{name: p.path + " benchmarks", flags: []string{"-run=^$", "-bench=.", "-benchtime=1x"},
+				packages: one})
+		}
+	}
+	for _, t := range all.having(func(t test) bool { return t.is("Fuzz") }) {
+		jobs = append(jobs, fuzzing(t, inLong))
+	}
+	for i := range jobs {
+		jobs[i].target = inLong
+		jobs[i].flags = append(jobs[i].flags, "-timeout=3h")
+	}
+	return jobs
+}
+
+func longTest(t test) job {
+	j := named(t.pkg+" "+t.name, []test{t})
+	j.flags = append(j.flags, "-parallel=5", "-artifacts", "-outputdir="+artifacts)
+	j.env = []string{need.LongVariable + "=1"}
+	if t.noRace {
+		return underRace(j)
+	}
+	return j
+}
+
+// named returns a job for certain tests.
+func named(name string, tests []test) job {
+	return job{name: name, flags: []string{"-run=" + pattern(tests)}, packages: packagesOf(tests)}
+}
+
+// underRace turns the race detector on. It does not watch scrypt, which makes passphrases expensive to try by work on
+// memory that nobody shares. Nor does it sleep for a second at the end of each package.
+func underRace(j job) job {
+	j.flags = append(j.flags, "-race", "-gcflags=golang.org/x/crypto/scrypt=-race=false")
+	j.env = append(j.env, "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0")
+	return j
+}
+
+// fuzzing returns 20 seconds of a fuzz test. Only our own code guides the fuzzer: with the flag -fuzz, go test would
+// compile every library again.
+func fuzzing(t test, in target) job {
+	return job{
+		name: t.pkg + " " + t.name, target: in, packages: []string{t.pkg},
+		flags: []string{"-run=^$", "-gcflags=slipway/...=-d=libfuzzer"},
+		args: []string{"-test.fuzz=^" + t.name + "$", "-test.fuzztime=20s", "-test.fuzzminimizetime=5s",
+			"-test.fuzzcachedir=" + corpus},
+	}
+}
+
+func (all packages) having(wanted func(test) bool) []test {
+	return slices.DeleteFunc(all.tests(), func(t test) bool { return !wanted(t) })
+}
+
+// pattern matches the names of some tests.
+func pattern(tests []test) string {
+	var names []string
+	for _, t := range tests {
+		names = append(names, t.name)
+	}
+	slices.Sort(names)
+	return "^(" + strings.Join(slices.Compact(names), "|") + ")$"
+}
+
+// packagesOf returns the packages of some tests. Those with most tests start first, so that none runs alone at the end.
+func packagesOf(tests []test) (paths []string) {
+	count := map[string]int{}
+	for _, t := range tests {
+		if count[t.pkg] == 0 {
+			paths = append(paths, t.pkg)
+		}
+		count[t.pkg]++
+	}
+	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Compare(count[b], count[a]) })
+	return paths
+}

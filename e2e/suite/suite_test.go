@@ -1,0 +1,148 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"slipway/e2e/need"
+)
+
+// enter makes a repository with package need and one more file, and enters it.
+func enter(t *testing.T, path, text string) {
+	t.Helper()
+	need.Program(t, "git")
+	dir := t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, "e2e/need"), os.DirFS("../need")); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(dir)
+	t.Setenv("CI", "")
+	logs, artifacts, corpus, records = absolute("bin/logs"), absolute("bin/artifacts"), absolute("bin/fuzz"), absolute("bin/long")
+	write(t, "go.mod", "module slipway\ngo 1.26\n")
+	write(t, ".gitignore", "/bin/\n")
+	write(t, path, "package x\nimport (\"os\"; \"testing\"; \"slipway/e2e/need\")\nvar _, _ = need.Root, os.Exit\n"+text)
+	if out, err := exec.Command("git", "init").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
+
+func write(t *testing.T, path, text string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// prints runs the suite, which must end so and print these texts.
+func prints(t *testing.T, want error, args string, texts ...string) string {
+	t.Helper()
+	var out strings.Builder
+	if err := run(strings.Split(args, " "), &out); !errors.Is(err, want) {
+		t.Errorf("%s ends with %v, not %v:\n%s", args, err, want, &out)
+	}
+	for _, text := range texts {
+		if !strings.Contains(out.String(), text) {
+			t.Errorf("%s does not print %q:\n%s", args, text, &out)
+		}
+	}
+	return out.String()
+}
+
+const ofEachKind = `
+func TestQuick(t *testing.T) {}
+func TestSlow(t *testing.T) { need.Time(t) }
+func TestOnARack(t *testing.T) { need.Rack(t); go func() {}() }
+func TestLong(t *testing.T) { need.Long(t) }
+func TestLarger(t *testing.T) { _ = size() }
+func TestPartlyLong(t *testing.T) { t.Run("part", func(t *testing.T) { need.Long(t) }) }
+func TestProgram(t *testing.T) { _ = need.Parent(t, "UNSET") }
+func TestBench(t *testing.T) { _ = need.Bench(t, "UNSET") }
+func TestLacks(t *testing.T) { need.Missing(t, "a GPU: buy one") }
+func size() int { return need.Size(1, 2) }
+`
+
+func TestEachTestHasATarget(t *testing.T) {
+	enter(t, "server/x/x_test.go", ofEachKind)
+	prints(t, nil, "list", "TestQuick test\n", "TestSlow ci\n", "TestOnARack ci\n", "TestLong long\n", "TestLarger test,long\n",
+		"TestPartlyLong test,long\n", "TestProgram helper\n", "TestBench bench\n")
+	prints(t, nil, "test", "Left to make ci: 2 tests", "Left to make long: 3 tests",
+		"Skipped: server/x TestLacks: needs a GPU: buy one\n", "\n3 passed, 0 failed, 1 skipped\n")
+	t.Setenv("CI", "true")
+	prints(t, errFailed, "test", "needs a GPU", "Failed: server/x TestLacks\n", "\n3 passed, 1 failed, 0 skipped\n")
+}
+
+// TestCIRunsEachTestOnce: a package with goroutines runs under the race detector, but for its racks.
+func TestCIRunsEachTestOnce(t *testing.T) {
+	enter(t, "server/x/x_test.go", ofEachKind)
+	write(t, "e2e/y/y_test.go", "package y\nfunc TestBusy(t *T) { need.Race(t) }\nfunc TestCalm(t *T) {}\nfunc FuzzIt(f *F) {}")
+	all, err := scan(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, j := range ciJobs(all, 7) {
+		got = append(got, strings.Join(slices.Concat(j.packages, j.flags[:2]), " "))
+	}
+	want := []string{"server/x -skip=^(TestOnARack)$ -race", "e2e/y -run=^(TestBusy)$ -race",
+		"server/x -run=^(TestOnARack)$ " + together(), "e2e/y -run=^$ -gcflags=slipway/...=-d=libfuzzer"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the jobs are\n%q, not\n%q", got, want)
+	}
+}
+
+func TestWhatIsNoPass(t *testing.T) {
+	for says, text := range map[string]string{
+		"it is wrong":           `func TestIt(t *testing.T) { t.Run("part", func(t *testing.T) { t.Error("it is wrong") }) }`,
+		"no target runs it":     `func TestIt(t *testing.T) { t.Skip("later") }`,
+		"undefined: nothing":    `func TestIt(t *testing.T) { nothing() }`,
+		"last words":            `func TestIt(t *testing.T) { println("last words"); os.Exit(3) }`,
+		"140 more lines are in": `func TestIt(t *testing.T) { for range 199 { t.Error("again") } }`,
+	} {
+		t.Run(says, func(t *testing.T) {
+			enter(t, "x/x_test.go", text)
+			prints(t, errFailed, "test", says, "\n0 passed, 1 failed, 0 skipped\n")
+		})
+	}
+}
+
+func TestLongGoesOnAndContinues(t *testing.T) {
+	enter(t, "x/x_test.go", `
+func TestFirst(t *testing.T) { need.Long(t); if os.Getenv("MENDED") == "" { t.Fatal("broken") } }
+func TestSecond(t *testing.T) { if need.Size(1, 2) != 2 { t.Fatal("small") } }
+`)
+	prints(t, errFailed, "long", "x TestFirst   FAILED", "x TestSecond  passed", "\n1 passed, 1 failed, 0 skipped\n")
+	t.Setenv("MENDED", "yes")
+	if out := prints(t, nil, "long", "1 of 2: x TestFirst", "\n2 passed"); strings.Contains(out, "2 of 2") {
+		t.Errorf("what has passed runs again:\n%s", out)
+	}
+	prints(t, nil, "long Second", "1 of 1: x TestSecond")
+	write(t, "README", "another tree")
+	prints(t, nil, "long  1/2", "1 of 1: x TestFirst", "\n1 passed")
+}
+
+func TestPartsCoverAll(t *testing.T) {
+	jobs := []job{{name: "a"}, {name: "b"}, {name: "c"}, {name: "d"}}
+	names := ""
+	for _, part := range []string{"1/3", "2/3", "3/3"} {
+		chosen, err := choose(jobs, "", part)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, j := range chosen {
+			names += j.name
+		}
+	}
+	if names != "adbc" {
+		t.Errorf("the parts have %q", names)
+	}
+	for _, bad := range [][2]string{{"", "0/3"}, {"", "4/3"}, {"", "3"}, {"", "1/3x"}, {"(", ""}, {"z", ""}} {
+		if _, err := choose(jobs, bad[0], bad[1]); err == nil {
+			t.Errorf("RUN=%s PART=%s is accepted", bad[0], bad[1])
+		}
+	}
+}
