@@ -32,13 +32,16 @@ type machine struct {
 	firewall firewall
 	routerMu sync.Mutex // guards router while the power goes off
 	rack     *rack
+	id       api.NodeID
 	name     string
+	version  string
 	dir      string
 	boot     int
 	engine   *fake.Engine
 	router   *router
 	stop     func() // stops the agent; nil while none runs
 	line     line
+	mounts   sync.Map // of each container that was created, by the ID of its process
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -88,7 +91,7 @@ func (c lineConn) Write(b []byte) (int, error) {
 }
 
 func newMachine(r *rack, name string) *machine {
-	m := &machine{rack: r, name: name, dir: filepath.Join(r.dir, name), engine: fake.New(), router: newRouter()}
+	m := &machine{rack: r, id: api.NodeID(name), name: name, dir: filepath.Join(r.dir, name), engine: fake.New(), router: newRouter()}
 	if err := os.MkdirAll(m.dir, 0o700); err != nil {
 		r.t.Fatal(err)
 	}
@@ -108,7 +111,7 @@ func (m *machine) startAgent() {
 		Dir: m.dir, Server: conn, Runtime: guarded{m.engine, m}, Networks: &networks{}, Logs: store, Observer: observer{m, store},
 		Builder: builder{m, store}, Ingress: m.router, Isolation: &m.firewall, Streams: agent.NewStreams(m.engine, store), Now: time.Now, Log: m.rack.log(m.name),
 		Node: api.Node{
-			ID: api.NodeID(m.name), Name: m.name, Addr: "10.0.0.1", BootID: fmt.Sprint(m.boot),
+			ID: m.id, Name: m.name, Version: m.version, Addr: "10.0.0.1", BootID: fmt.Sprint(m.boot),
 			Capacity: api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: 100 * api.GiB},
 		},
 	})
@@ -205,6 +208,12 @@ func (g guarded) Signal(ctx context.Context, id api.ProcessID, sig syscall.Signa
 		}
 	}
 	return g.Engine.Signal(ctx, id, sig)
+}
+
+// Create notes what a container gets.
+func (g guarded) Create(ctx context.Context, s runtime.Spec) error {
+	g.m.mounts.Store(s.ID, s.Mounts)
+	return g.Engine.Create(ctx, s)
 }
 
 // networks gives every process an address of its own.

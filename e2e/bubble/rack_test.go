@@ -50,19 +50,27 @@ type rack struct {
 
 // inBubble runs a test on a rack with one server and the given nodes, in virtual time.
 func inBubble(t *testing.T, nodes []string, test func(r *rack)) {
-	dir := t.TempDir()
-	virtual.Test(t, func(t *testing.T) {
-		r := &rack{t: t, ctx: t.Context(), dir: dir, listeners: map[string]listener{}, machines: map[string]*machine{},
-			cloud: awsfake.New(time.Now)}
-		r.startServer()
-		defer func() { r.stopServer() }()
-		r.login()
-		defer r.Client.Close()
+	inBubbleWith(t, func(*rack) {}, func(r *rack) {
 		for _, name := range nodes {
 			m := newMachine(r, name)
 			m.startAgent()
 			defer m.shutDown()
 		}
+		test(r)
+	})
+}
+
+// inBubbleWith runs a test on a rack without nodes. prepare runs before the server starts.
+func inBubbleWith(t *testing.T, prepare, test func(r *rack)) {
+	dir := t.TempDir()
+	virtual.Test(t, func(t *testing.T) {
+		r := &rack{t: t, ctx: t.Context(), dir: dir, listeners: map[string]listener{}, machines: map[string]*machine{},
+			cloud: awsfake.New(time.Now)}
+		prepare(r)
+		r.startServer()
+		defer func() { r.stopServer() }()
+		r.login()
+		defer r.Client.Close()
 		test(r)
 	})
 }

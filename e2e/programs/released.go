@@ -19,14 +19,15 @@ import (
 type Release struct {
 	Version string // what its programs report
 	Commit  string
+	Format  uint32 // of its racks
 }
 
-// Releases returns all released versions, the oldest first.
+// Releases returns all released versions, the oldest first. Each has a rack in e2e/oldrack.
 func Releases() []Release {
 	return []Release{
-		{"0.1.0", "2b630054a849d9e5f937b20f999700b565f68eff"},
-		{"0.2.0", "e7a829ae3d735893ed0a3b7706f3203dcf7b57e1"},
-		{"0.3.0", "411e301b3ef46a520795fe7df526c976a077f63d"},
+		{"0.1.0", "2b630054a849d9e5f937b20f999700b565f68eff", 2},
+		{"0.2.0", "e7a829ae3d735893ed0a3b7706f3203dcf7b57e1", 11},
+		{"0.3.0", "411e301b3ef46a520795fe7df526c976a077f63d", 12},
 	}
 }
 
@@ -58,7 +59,8 @@ func (r Release) Tree(t testing.TB) (dir string) {
 }
 
 // Programs returns a directory with the CLI and the programs for machines, from the release. It is named like the
-// version. They are built once, and stay in bin/ until "make clean".
+// version. They are built once, and stay in bin/ until "make clean". That takes minutes, so a test with a release before
+// the last one says need.Long.
 func (r Release) Programs(t testing.TB) (dir string) {
 	t.Helper()
 	root, err := root()
