@@ -13,18 +13,22 @@ import (
 func TestEachVersionIsBuilt(t *testing.T) {
 	need.Rack(t)
 	Need(t)
-	builds := map[string]func(testing.TB) string{"dev": Need, "next": Next}
-	for _, r := range Releases() {
-		builds[r.Version] = r.Programs
+	isBuilt := func(t *testing.T, version string, build func(testing.TB) string) {
+		t.Parallel() // the linker uses one processor
+		dir := build(t)
+		out, err := exec.Command(filepath.Join(dir, "slipwayd"), "--version").Output()
+		if err != nil || string(out) != "slipwayd version "+version+"\n" {
+			t.Errorf("%s has %q, not version %s: %v", dir, out, version, err)
+		}
 	}
-	for version, build := range builds {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel() // the linker uses one processor
-			dir := build(t)
-			out, err := exec.Command(filepath.Join(dir, "slipwayd"), "--version").Output()
-			if err != nil || string(out) != "slipwayd version "+version+"\n" {
-				t.Errorf("%s has %q, not version %s: %v", dir, out, version, err)
+	t.Run("dev", func(t *testing.T) { isBuilt(t, "dev", Need) })
+	t.Run("next", func(t *testing.T) { isBuilt(t, "next", Next) })
+	for _, r := range Releases() {
+		t.Run(r.Version, func(t *testing.T) {
+			if r != LastRelease() {
+				need.Long(t)
 			}
+			isBuilt(t, r.Version, r.Programs)
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
+	"slipway/raftstore/state"
 )
 
 // keeping is an app with all kinds of data: two databases, a volume and a timer.
@@ -18,13 +19,27 @@ timers:
   yearly: {schedule: "0 0 1 1 *", service: web, command: cat /files/kept}
 `
 
-// TestReleasedData: the databases, volumes, backups and timers of the last release go on in the present version. The
-// upgrade restarts nothing.
+// TestReleasedData: the databases, volumes, backups and timers of each release that had them go on in the present
+// version. The upgrade restarts nothing.
 func TestReleasedData(t *testing.T) {
 	need.Rack(t)
 	t.Parallel()
-	present := programs.Need(t)
-	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.LastRelease().Programs(t)})
+	for _, release := range programs.Releases() {
+		if release.Format < state.FormatBackups {
+			continue
+		}
+		t.Run(release.Version, func(t *testing.T) {
+			if release != programs.LastRelease() {
+				need.Long(t)
+			}
+			t.Parallel()
+			keepsData(t, release)
+		})
+	}
+}
+
+func keepsData(t *testing.T, release programs.Release) {
+	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: release.Programs(t)})
 	r.BaseImages("postgres", "redis")
 	d, src := &data{rack: r, app: "keeping"}, t.TempDir()
 	d.deploy(src, keeping)
@@ -34,32 +49,27 @@ func TestReleasedData(t *testing.T) {
 	for _, resource := range []string{"database", "cache"} {
 		contains(t, "a backup of the release", d.Must("resources", "backup", resource, "-a", d.app), "proved")
 	}
+	// With generations, Postgres has an archive. A restore then starts other processes, and another window.
+	archive, generations, windows := withArchive{rack: r, app: d.app}, release.Format >= state.FormatVolumes, 1
+	if generations {
+		archive.awaitWindows(windows)
+	}
 	backups, databases, all := d.backups(d.app), d.resources(), d.lasting()
 
-	router, _, _ := strings.Cut(readFile(t, r.run("router.pid")), " ")
-	r.node.Stop()
-	r.node.Use(present)
-	r.Launch()
-	r.Tools = present
-	// The old router has answered for names. When it ends, a look-up can fail until the agent has redirected them.
-	d.Await("name of the database, without the old router", 20*time.Second, func() (string, bool) {
-		if command, _ := os.ReadFile("/proc/" + router + "/cmdline"); len(command) > 0 {
-			return "the old router runs", false
-		}
-		said, code := d.Slipway("exec", "web", "-a", d.app, "--", "sh", "-c", `psql "$DATABASE_URL" -c 'SELECT 1'`)
-		return said, code == 0
-	})
+	d.upgradeTo(programs.Need(t))
 	d.kept(databases, "the upgrade")
+	d.stillRuns(all, "the upgrade")
 	if said, code := d.Slipway("status"); code != 3 || !strings.Contains(said, "slipway rack upgrade") {
 		t.Errorf("an upgrade that is not finished: exit code %d\n%s", code, said)
 	}
 	d.restoresAll(backups, "before the end of the upgrade")
-	d.Must("rack", "upgrade", "--finish")
-	withArchive{rack: r, app: d.app}.awaitWindows(1)
-	d.kept(databases, "the end of the upgrade")
-	if now := d.lasting(); now != all {
-		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", all, now)
+	if generations {
+		databases, all, windows = d.resources(), d.lasting(), 2
 	}
+	d.Must("rack", "upgrade", "--finish")
+	archive.awaitWindows(windows)
+	d.kept(databases, "the end of the upgrade")
+	d.stillRuns(all, "the end of the upgrade")
 
 	d.killResources()
 	d.check("the databases started again")
@@ -77,6 +87,32 @@ func TestReleasedData(t *testing.T) {
 		said, code := d.Slipway("status")
 		return said, code == 0
 	})
+}
+
+// upgradeTo starts the rack again with other programs.
+func (d *data) upgradeTo(present string) {
+	d.T.Helper()
+	router, _, _ := strings.Cut(readFile(d.T, d.run("router.pid")), " ")
+	d.node.Stop()
+	d.node.Use(present)
+	d.Launch()
+	d.Tools = present
+	// The old router has answered for names. When it ends, a look-up can fail until the agent has redirected them.
+	d.Await("name of the database, without the old router", 20*time.Second, func() (string, bool) {
+		if command, _ := os.ReadFile("/proc/" + router + "/cmdline"); len(command) > 0 {
+			return "the old router runs", false
+		}
+		said, code := d.Slipway("exec", "web", "-a", d.app, "--", "sh", "-c", `psql "$DATABASE_URL" -c 'SELECT 1'`)
+		return said, code == 0
+	})
+}
+
+// stillRuns checks that no process was replaced.
+func (d *data) stillRuns(before, after string) {
+	d.T.Helper()
+	if now := d.lasting(); now != before {
+		d.T.Errorf("processes before %s:\n%s\nand after:\n%s", after, before, now)
+	}
 }
 
 // lasting tells which processes the service and the two databases have. It waits for the end of those in which backups

@@ -12,9 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"slipway/api"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
+	"slipway/raftstore/state"
 )
 
 // typed is a command line as people and their scripts have it.
@@ -267,6 +269,7 @@ func forgetPrograms(doc any) {
 		delete(doc, "version")
 		delete(doc, "disk") // what was free when the node started
 		delete(doc, "formats")
+		delete(doc, api.AttributeFormat)
 		delete(doc, "changed") // a new agent may report more attributes
 		for _, v := range doc {
 			forgetPrograms(v)
@@ -315,19 +318,28 @@ func TestReleasedVersions(t *testing.T) {
 	t.Parallel()
 	for _, release := range programs.Releases() {
 		t.Run(release.Version, func(t *testing.T) {
+			if release != programs.LastRelease() {
+				need.Long(t)
+			}
 			t.Parallel()
-			continues(t, programs.Need(t), release.Programs(t))
+			continues(t, release)
 		})
 	}
 }
 
-func continues(t *testing.T, present, old string) {
+func continues(t *testing.T, release programs.Release) {
+	present, old := programs.Need(t), release.Programs(t)
 	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: old})
 	want := r.types("one", habits...)
 	r.Tools = present
 	same(t, "the new CLI with the old rack", want, r.types("two", habits...))
 	r.types("two", ends)
-	if out, code := r.Slipway("status"); code != 1 || !strings.Contains(out, "too old to list its troubles") {
+	if release.Format >= state.FormatAlerts {
+		r.Await("end of all troubles", 20*time.Second, func() (string, bool) {
+			said, code := r.Slipway("status")
+			return said, code == 0
+		})
+	} else if out, code := r.Slipway("status"); code != 1 || !strings.Contains(out, "too old to list its troubles") {
 		t.Errorf("status of a rack without the list: exit code %d\n%s", code, out)
 	}
 

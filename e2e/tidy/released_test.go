@@ -13,11 +13,13 @@ import (
 
 	"golang.org/x/exp/apidiff"
 
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
 
 // TestReleasedPackages: programs that import packages of a released version also compile with the current ones.
 func TestReleasedPackages(t *testing.T) {
+	need.Time(t) // it compiles the packages of each release
 	today := packages(t, "../..")
 	for _, r := range programs.Releases() {
 		t.Run(r.Version, func(t *testing.T) { compatible(t, packages(t, r.Tree(t)), today) })
