@@ -9,8 +9,8 @@ import (
 // Agents before format 12 do not report it.
 const AttributeFormat = "agent.format"
 
-// AgentFormat is the AttributeFormat of this program.
-const AgentFormat = 13
+// AgentFormat is the AttributeFormat of this program. It rises only with a format that changes assignments.
+const AgentFormat = 12
 
 // Needs returns the format that an agent must understand to run the service as its manifest says; 0 if each agent can.
 // An older agent would ignore what it does not know, and run a process as another user or with another command.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/base64"
 	"strings"
 	"time"
 	"unicode"
@@ -59,15 +60,30 @@ type LogLine struct {
 	Near bool `json:"near,omitempty"`
 	// Bytes replaces Text in the answer to LogQuery.Exact: a piece of the output as it was written, with its newline if
 	// it had one.
-	Bytes []byte `json:"bytes,omitempty"`
+	Bytes Binary `json:"bytes,omitempty"`
 	// End marks a system line without text that follows the last output of a process, in the answer to LogQuery.Exact.
 	End bool `json:"end,omitempty"`
 }
 
+// Binary is any bytes, in JSON as base64. Unlike a slice, it lets programs compare the struct that has it.
+type Binary string
+
+// MarshalText implements encoding.TextMarshaler.
+func (b Binary) MarshalText() ([]byte, error) {
+	return base64.StdEncoding.AppendEncode(nil, []byte(b)), nil
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (b *Binary) UnmarshalText(text []byte) error {
+	decoded, err := base64.StdEncoding.AppendDecode(nil, text)
+	*b = Binary(decoded)
+	return err
+}
+
 // Output returns what the process has written. Without Bytes, that is only right for a whole line of UTF-8.
 func (l *LogLine) Output() []byte {
-	if l.Bytes != nil {
-		return l.Bytes
+	if l.Bytes != "" {
+		return []byte(l.Bytes)
 	}
 	return []byte(l.Text + "\n")
 }

@@ -1,7 +1,6 @@
 package logs
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -162,9 +161,9 @@ func (s *source) line(e *logfmt.Entry) api.LogLine {
 	case s.system:
 		l.Stream = "system"
 	case s.exact && e.Partial:
-		l.Text, l.Bytes = "", bytes.Clone(e.Text)
+		l.Text, l.Bytes = "", api.Binary(e.Text)
 	case s.exact:
-		l.Text, l.Bytes = "", append(bytes.Clone(e.Text), '\n')
+		l.Text, l.Bytes = "", api.Binary(e.Text)+"\n"
 	}
 	return l
 }

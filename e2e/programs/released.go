@@ -59,8 +59,8 @@ func (r Release) Tree(t testing.TB) (dir string) {
 }
 
 // Programs returns a directory with the CLI and the programs for machines, from the release. It is named like the
-// version. They are built once, and stay in bin/ until "make clean". That takes minutes, so a test with a release before
-// the last one says need.Long.
+// version. They are built once, and stay in bin/ until "make clean". That takes minutes, so a test with a release
+// before the last one says need.Long.
 func (r Release) Programs(t testing.TB) (dir string) {
 	t.Helper()
 	root, err := root()

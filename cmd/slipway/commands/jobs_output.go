@@ -116,7 +116,7 @@ func (o *taskOutput) note(l *api.LogLine) {
 	default:
 		o.lost += l.Seq - try.last - 1
 		o.altered = o.altered || len(l.Text) == cutAt || strings.ContainsRune(l.Text, utf8.RuneError)
-		try.open = l.Bytes != nil
+		try.open = l.Bytes != ""
 	}
 	try.last = max(try.last, l.Seq)
 }

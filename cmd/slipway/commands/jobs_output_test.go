@@ -11,7 +11,7 @@ import (
 
 func TestTheOutputOfATaskIsExactOrAFault(t *testing.T) {
 	piece := func(seq uint64, text string) api.LogLine {
-		return api.LogLine{Process: "p", Stream: "stdout", Seq: seq, Bytes: []byte(text)}
+		return api.LogLine{Process: "p", Stream: "stdout", Seq: seq, Bytes: api.Binary(text)}
 	}
 	old := func(seq uint64, text string) api.LogLine {
 		return api.LogLine{Process: "p", Stream: "stdout", Seq: seq, Text: text}
