@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/pb"
 	"slipway/runtime/logfmt"
 )
 
@@ -296,8 +297,13 @@ func TestTheOutputOfATaskIsExact(t *testing.T) {
 	ended, enough := false, errors.New("one batch")
 	read := func(lines []api.LogLine) error {
 		before := len(got)
+		lines, err := pb.Unmarshal[[]api.LogLine](pb.Marshal(lines))
+		if err != nil {
+			return err
+		}
 		for _, l := range lines {
-			if ended = l.End; !ended {
+			ended = l.End
+			if !ended {
 				got = append(got, l.Output()...)
 				q.After[l.Log()] = api.LogMark{At: l.At, Seq: l.Seq}
 			}

@@ -71,11 +71,13 @@ func replaceShares(s *api.ServiceSpec) {
 	var mounts []api.Mount
 	for _, m := range s.Mounts {
 		empty := withoutShare(m)
-		if m.Share == "" || s.Stateful() || slices.ContainsFunc(ofInit, func(o api.Mount) bool { return o.Share == m.Share }) {
+		prepared := slices.ContainsFunc(ofInit, func(o api.Mount) bool { return o.Share == m.Share })
+		if m.Share == "" || prepared || s.Stateful() {
 			mounts = append(mounts, empty)
 			continue
 		}
-		s.Volumes = append(slices.Clip(s.Volumes), api.Volume{Name: empty.ID, Path: m.Path, ReadOnly: m.ReadOnly, Shared: true})
+		s.Volumes = append(slices.Clip(s.Volumes),
+			api.Volume{Name: empty.ID, Path: m.Path, ReadOnly: m.ReadOnly, Shared: true})
 	}
 	s.Mounts = mounts
 }

@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
 	"slipway/server/control"
 )
@@ -32,7 +32,7 @@ func (f *fullFor) Propose(ctx context.Context, e state.Entry) (state.Result, err
 
 // TestAProposalThatIsTriedAgainSaysWhyAndHoldsUpNoOther: it acts when the disk has room.
 func TestAProposalThatIsTriedAgainSaysWhyAndHoldsUpNoOther(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		disk := &fullFor{proposal: "P1"}
 		r, s := newRacingStore(t, func(cfg *control.Config) { disk.Store, cfg.Store = cfg.Store, disk })
 		r.run(api.ServiceSpec{Name: "web"}, "n1")

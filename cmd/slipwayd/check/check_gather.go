@@ -60,7 +60,8 @@ func gather(ctx context.Context, o *checkOptions) *facts {
 
 // installer returns the install command of the machine's package manager.
 func installer() string {
-	for _, command := range []string{"apt-get install -y --no-remove", "dnf install -y", "yum install -y", "zypper install -y"} {
+	commands := []string{"apt-get install -y --no-remove", "dnf install -y", "yum install -y", "zypper install -y"}
+	for _, command := range commands {
 		if _, err := exec.LookPath(strings.Fields(command)[0]); err == nil {
 			return command
 		}
