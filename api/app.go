@@ -112,6 +112,8 @@ type Build struct {
 	// that were read when these were built.
 	Promoted BuildID  `json:"promoted,omitempty" since:"12"`
 	Reads    []string `json:"reads,omitempty" since:"12"`
+	// Project is where its source is in git; nil if that is not known.
+	Project *Project `json:"project,omitempty" since:"13"`
 }
 
 // Imported reports whether a build was created with its images, so that there is nothing to build.

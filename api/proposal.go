@@ -36,6 +36,8 @@ type ProposedChange struct {
 	// Release is what to deploy or to go back to. A request may also give its number, or "" for the newest.
 	Release  ReleaseID `json:"release,omitempty"`
 	Rehearse bool      `json:"rehearse,omitempty"`
+	// CodeOnly lets a rollback keep the variables of the active release.
+	CodeOnly bool `json:"code_only,omitzero" since:"13"`
 	// From is the app whose images are promoted. A request may leave it to the pipeline.
 	From AppName `json:"from,omitempty"`
 	// Set has the values of variables in a request, and in an answer that reveals them. The rack keeps them encrypted.

@@ -161,6 +161,8 @@ type BuildInfo struct {
 	Proposal ProposalID `json:"proposal,omitempty"`
 	// Waiting says why the build has no node yet; "" if it has one, or needs none.
 	Waiting string `json:"waiting,omitempty"`
+	// Project is where its source is in git; nil if that is not known.
+	Project *Project `json:"project,omitempty"`
 }
 
 // Why is the chain of causes for one object, from the object back to the first cause.

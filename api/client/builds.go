@@ -66,6 +66,7 @@ type Build struct {
 	Description  string
 	GitSHA       string
 	Options      api.BuildOptions
+	Project      *api.Project // nil if it is not known
 }
 
 // CreateBuild starts a build.
@@ -78,6 +79,7 @@ func (c *Client) CreateBuild(ctx context.Context, app api.AppName, b Build) (api
 	return one[api.BuildInfo](c.rpc.CreateBuild(ctx, &pb.CreateBuildRequest{
 		App: string(app), Source: b.Source, Manifest: b.Manifest, ManifestFile: b.ManifestFile,
 		Description: b.Description, GitSha: b.GitSHA, Options: pb.Marshal(b.Options), RequestId: requestID(),
+		Project: pb.Marshal(b.Project),
 	}))
 }
 

@@ -101,3 +101,26 @@ func (c *Client) Rollback(ctx context.Context, app api.AppName, release string) 
 	return one[api.Deployment](c.rpc.Rollback(ctx,
 		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
 }
+
+// RollbackCode is Rollback with the environment of the active release.
+func (c *Client) RollbackCode(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
+	if err := c.checkRollsBackCode(ctx); err != nil {
+		return api.Deployment{}, err
+	}
+	return one[api.Deployment](c.rpc.Rollback(ctx,
+		&pb.ObjectRequest{App: string(app), Id: release, CodeOnly: true, RequestId: requestID()}))
+}
+
+// codeRollbackFormat is the first format of a rack that rolls back the code alone.
+const codeRollbackFormat = 13
+
+// checkRollsBackCode returns an error for a rack that would ignore the option, and bring the old variables back.
+func (c *Client) checkRollsBackCode(ctx context.Context) error {
+	u, err := c.PlanUpgrade(ctx)
+	if err != nil || u.Format >= codeRollbackFormat {
+		return err
+	}
+	return api.Errorf(api.CodeConflict,
+		"the rack has format %d, and a rollback of the code alone needs format %d; nothing was deployed; see: slipway rack upgrade",
+		u.Format, codeRollbackFormat)
+}

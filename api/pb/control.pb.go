@@ -1084,6 +1084,7 @@ type ObjectRequest struct {
 	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	NoSnapshot    bool                   `protobuf:"varint,4,opt,name=no_snapshot,json=noSnapshot,proto3" json:"no_snapshot,omitempty"` // only for DeleteResource: a resource at AWS leaves none
+	CodeOnly      bool                   `protobuf:"varint,5,opt,name=code_only,json=codeOnly,proto3" json:"code_only,omitempty"`       // only for Rollback: the variables stay those of the active release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1142,6 +1143,13 @@ func (x *ObjectRequest) GetRequestId() string {
 func (x *ObjectRequest) GetNoSnapshot() bool {
 	if x != nil {
 		return x.NoSnapshot
+	}
+	return false
+}
+
+func (x *ObjectRequest) GetCodeOnly() bool {
+	if x != nil {
+		return x.CodeOnly
 	}
 	return false
 }
@@ -3020,6 +3028,7 @@ type CreateBuildRequest struct {
 	GitSha        string                 `protobuf:"bytes,6,opt,name=git_sha,json=gitSha,proto3" json:"git_sha,omitempty"`
 	Options       []byte                 `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"` // api.BuildOptions
 	RequestId     string                 `protobuf:"bytes,8,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Project       []byte                 `protobuf:"bytes,9,opt,name=project,proto3" json:"project,omitempty"` // api.Project; empty if it is not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3108,6 +3117,13 @@ func (x *CreateBuildRequest) GetRequestId() string {
 		return x.RequestId
 	}
 	return ""
+}
+
+func (x *CreateBuildRequest) GetProject() []byte {
+	if x != nil {
+		return x.Project
+	}
+	return nil
 }
 
 type BuildChunk struct {
@@ -8147,14 +8163,15 @@ const file_control_proto_rawDesc = "" +
 	"\x02to\x18\x03 \x01(\tR\x02to\x12\x12\n" +
 	"\x04step\x18\x04 \x01(\tR\x04step\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x05 \x01(\tR\trequestId\"q\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"\x8e\x01\n" +
 	"\rObjectRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12\x1f\n" +
 	"\vno_snapshot\x18\x04 \x01(\bR\n" +
-	"noSnapshot\"\x87\x01\n" +
+	"noSnapshot\x12\x1b\n" +
+	"\tcode_only\x18\x05 \x01(\bR\bcodeOnly\"\x87\x01\n" +
 	"\fPointRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x16\n" +
@@ -8311,7 +8328,7 @@ const file_control_proto_rawDesc = "" +
 	"\tbase_size\x18\x05 \x01(\x03R\bbaseSize\"?\n" +
 	"\x11UploadSourceReply\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x03R\x04size\"\xf3\x01\n" +
+	"\x04size\x18\x02 \x01(\x03R\x04size\"\x8d\x02\n" +
 	"\x12CreateBuildRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x1a\n" +
@@ -8321,7 +8338,8 @@ const file_control_proto_rawDesc = "" +
 	"\agit_sha\x18\x06 \x01(\tR\x06gitSha\x12\x18\n" +
 	"\aoptions\x18\a \x01(\fR\aoptions\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\b \x01(\tR\trequestId\" \n" +
+	"request_id\x18\b \x01(\tR\trequestId\x12\x18\n" +
+	"\aproject\x18\t \x01(\fR\aproject\" \n" +
 	"\n" +
 	"BuildChunk\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"[\n" +

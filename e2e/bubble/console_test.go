@@ -81,7 +81,7 @@ func TestConsole(t *testing.T) {
 		// Back to the first release, with the same record as that of the CLI.
 		b.Click("Releases")
 		b.Click("v1")
-		b.Await("It is the first release")
+		b.Await("Compared with")
 		b.Click("Go back to v1")
 		b.Await("v4 is live")
 		b.Await("verified")

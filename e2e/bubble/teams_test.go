@@ -178,3 +178,23 @@ func TestTeamsStayWithinTheirQuota(t *testing.T) {
 		}
 	})
 }
+
+// TestOtherVariablesGetARollbackNoRoom: a rollback needs no room only for what has been active.
+func TestOtherVariablesGetARollbackNoRoom(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		red := r.team("red", api.Quota{CPU: new(api.MilliCPU(500))})
+		defer red.Close()
+		fixed := red.deploy("shop", sized(3, ""))
+		succeeded(r, red.set("shop", map[string]string{"COPIES": "1"}))
+		variable := red.deploy("shop", strings.Replace(sized(77, ""), "77", "${COPIES}", 1))
+		succeeded(r, variable)
+		succeeded(r, red.deploy("shop", sized(1, "")))
+		succeeded(r, red.set("shop", map[string]string{"COPIES": "9"}))
+		r.fails(api.CodeExhausted, "the quota of team red")(red.RollbackCode(r.ctx, "shop", string(variable.Release)))
+
+		r.must(r.SetTeam(r.ctx, api.Team{Name: "red", Quota: api.Quota{CPU: new(api.MilliCPU(100))}}))
+		back, err := red.RollbackCode(r.ctx, "shop", string(fixed.Release))
+		r.must(nil, err)
+		succeeded(r, red.end("shop", back.ID))
+	})
+}

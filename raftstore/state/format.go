@@ -47,6 +47,7 @@ const (
 	FormatGates        = 12 // apps have pipelines and proposals
 	formatLent         = 12 // a one-off, timer or hook can record where volumes are
 	formatProofs       = 12 // nodes have a ProofHash
+	FormatProjects     = 13 // a build records where its source is in git
 )
 
 // Later returns the commands that were added after the first format, by format.

@@ -232,7 +232,7 @@ func (c *change) createProposal(a *api.App, p Proposal) *api.Error {
 		case c.Stale(other, c.at) != "":
 		case other.Change.Kind == p.Change.Kind && other.Asked == p.Asked && other.Change.Release == p.Change.Release &&
 			other.Change.Rehearse == p.Change.Rehearse && other.Build == p.Build && p.Build != "" &&
-			p.Change.Kind != api.ProposeVariables:
+			other.Change.CodeOnly == p.Change.CodeOnly && p.Change.Kind != api.ProposeVariables:
 			c.value = string(other.ID)
 			return nil
 		case other.Author == p.Author:

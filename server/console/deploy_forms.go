@@ -32,14 +32,43 @@ func askRollback(l *call) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.deploymentForm(&form{
+	items, err := l.changedVariables("", r.ID)
+	if err != nil {
+		return nil, err
+	}
+	f := &form{
 		Title: fmt.Sprintf("Take %s back to v%d", l.app(), r.Number), Label: fmt.Sprintf("Go back to v%d", r.Number),
 		Says:    "Makes a new release with the build and the variables of that one, and deploys it. Data do not go back.",
-		Command: fmt.Sprintf("slipway releases rollback v%d -a %s", r.Number, l.app()),
-	}, func() (api.Deployment, error) { return l.rack.Rollback(l, l.app(), string(r.ID)) })
+		Command: fmt.Sprintf("slipway releases rollback v%d -a %s", r.Number, l.app()), Items: items,
+	}
+	if len(items) > 0 {
+		f.Also = "Only the code"
+	}
+	back := l.rack.Rollback
+	if l.also() {
+		back = l.rack.RollbackCode
+	}
+	return l.deploymentForm(f, func() (api.Deployment, error) { return back(l, l.app(), string(r.ID)) })
 }
 
 var changeTones = map[string]string{"add": "ok", "change": "warn", "remove": "bad"}
+
+// changedVariables names the variables that differ between two releases; from "" is the active one. If the rack has
+// one of them no more, there are none.
+func (l *call) changedVariables(from, to api.ReleaseID) ([]item, error) {
+	diff, err := l.rack.DiffReleases(l, l.app(), string(from), string(to), false)
+	if api.CodeOf(err) == api.CodeNotFound {
+		return nil, nil
+	}
+	return variableItems(diff.Env), err
+}
+
+func variableItems(env []api.ValueDiff) (items []item) {
+	for _, d := range env {
+		items = append(items, item{Tone: changeTones[d.Change], Word: d.Change, Name: d.Name})
+	}
+	return items
+}
 
 func askPromote(l *call) (*form, error) {
 	r, err := l.rack.Release(l, l.app(), l.field("release"))
@@ -54,11 +83,8 @@ func askPromote(l *call) (*form, error) {
 	if diff.Builds[0] != diff.Builds[1] {
 		items = append(items, item{"warn", "change", "the code", "to build " + string(r.Build)})
 	}
-	for _, d := range diff.Env {
-		items = append(items, item{Tone: changeTones[d.Change], Word: d.Change, Name: d.Name})
-	}
 	return l.deploymentForm(&form{
-		Items: items,
+		Items: append(items, variableItems(diff.Env)...),
 		Title: fmt.Sprintf("Deploy v%d of %s", r.Number, l.app()), Label: fmt.Sprintf("Deploy v%d", r.Number),
 		Says:    "Replaces the copies of the active release, some at a time. If it fails, they stay.",
 		Command: fmt.Sprintf("slipway promote %s -a %s", r.ID, l.app()),

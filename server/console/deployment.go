@@ -112,6 +112,9 @@ func showDeployment(l *call) (*page, error) {
 		"Newest": app.Deployment == d.ID, "Active": app.Release == d.Release, "Deploys": l.deploys(), "Services": u.Services,
 		"Seen": app.Deployment,
 	}
+	if err := l.addVariables(head, d, &app); err != nil {
+		return nil, err
+	}
 	return &page{Title: fmt.Sprintf("%s v%d %s", app.Name, numbers[d.Release], d.Status), Tab: "deployments",
 		Parts: []part{
 			{ID: "deployment-head", Data: head},
@@ -123,6 +126,18 @@ func showDeployment(l *call) (*page, error) {
 			{ID: "receipt", Data: map[string]any{"Receipt": d.Receipt, "Nodes": nodes}},
 			{ID: "ways", Side: true, Data: head},
 		}}, nil
+}
+
+// addVariables adds to the data of a page which variables a deployment changes, and which its button would change.
+func (l *call) addVariables(data map[string]any, d *api.Deployment, app *api.AppInfo) (err error) {
+	if d.Previous == "" {
+		return nil
+	}
+	if data["Changed"], err = l.changedVariables(d.Previous, d.Release); err != nil || app.Release != d.Release {
+		return err
+	}
+	data["Variables"], err = l.changedVariables(d.Release, d.Previous)
+	return err
 }
 
 // says describes the progress of a deployment in a sentence, for screen readers too.

@@ -536,6 +536,10 @@ func (f *fakeRack) shell(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame], op
 	return err
 }
 
+func (f *fakeRack) PlanUpgrade(context.Context, *pb.PlanUpgradeRequest) (*pb.Document, error) {
+	return pb.Doc(api.Upgrade{Format: 13}), nil
+}
+
 func (f *fakeRack) Rollback(context.Context, *pb.ObjectRequest) (*pb.Document, error) {
 	return pb.Doc(api.Deployment{ID: "D14"}), nil
 }

@@ -1,7 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"slipway/api"
@@ -43,7 +45,7 @@ func diffLines(diff string) (out []diffLine) {
 	return out
 }
 
-// showRelease shows a release, and what it changes compared with another one: by default with the one before it.
+// showRelease shows a release, and what it changes compared with another one: by default with the active one.
 func showRelease(l *call) (*page, error) {
 	release, err := l.rack.Release(l, l.app(), l.r.PathValue("id"))
 	if err != nil {
@@ -53,16 +55,11 @@ func showRelease(l *call) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	from := l.query("from")
-	for i := range all { // newest first
-		if from == "" && all[i].Number < release.Number {
-			from = string(all[i].ID)
-		}
-	}
 	app, err := l.rack.App(l, l.app())
 	if err != nil {
 		return nil, err
 	}
+	from := cmp.Or(l.query("from"), string(comparedWith(&release, all, app.Release)))
 	data := map[string]any{"App": l.app(), "Release": release, "All": all, "From": from, "Deploys": l.deploys(),
 		"Seen": app.Deployment}
 	if from != "" {
@@ -78,15 +75,30 @@ func showRelease(l *call) (*page, error) {
 	if data["Build"], err = l.build(release.Build); err != nil {
 		return nil, err
 	}
-	for i := range all {
-		if all[i].Status == "active" {
-			data["Active"] = all[i]
+	if i := slices.IndexFunc(all, func(r api.ReleaseInfo) bool { return r.ID == app.Release }); i >= 0 {
+		data["Active"] = all[i]
+		if data["Variables"], err = l.changedVariables(app.Release, release.ID); err != nil {
+			return nil, err
 		}
 	}
 	return &page{Title: fmt.Sprintf("%s v%d", l.app(), release.Number), Tab: "releases", Parts: []part{
 		{ID: "release-head", Data: data}, {ID: "difference", Data: data}, {ID: "manifest", Data: data}, {ID: "release-ways",
 			Side: true, Data: data},
 	}}, nil
+}
+
+// comparedWith returns the active release, which a release would replace. For that one itself, or if there is none, it
+// returns the one before. all has the newest first.
+func comparedWith(release *api.ReleaseInfo, all []api.ReleaseInfo, active api.ReleaseID) api.ReleaseID {
+	if active != "" && active != release.ID {
+		return active
+	}
+	for i := range all {
+		if all[i].Number < release.Number {
+			return all[i].ID
+		}
+	}
+	return ""
 }
 
 // build returns a build, or an empty one if the rack has it no more.

@@ -193,6 +193,9 @@ func (s *Server) newBuild(
 		Manifest: r.GetManifest(), ManifestFile: r.GetManifestFile(), Options: options,
 		Services: specs,
 	}
+	if build.Project, err = projectOf(v, r); err != nil {
+		return nil, err
+	}
 	if err := s.checkSize(build, env, of); err != nil {
 		return nil, err
 	}
@@ -281,7 +284,7 @@ func buildInfo(v *state.View, b *api.Build) api.BuildInfo {
 		ID: b.ID, Status: b.Status, Release: b.Release, Deployment: b.Deployment, Promote: b.Options.Promote,
 		Author: b.Author, Description: b.Description, GitSHA: b.GitSHA, Waiting: buildWaitingReason(v, b),
 		Created: b.Created, Started: b.Started, Ended: b.Ended, Process: b.Process, Images: b.Images, Failure: b.Failure,
-		Proposal: b.Proposal,
+		Proposal: b.Proposal, Project: b.Project,
 	}
 }
 

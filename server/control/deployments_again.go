@@ -66,18 +66,24 @@ func (s *Server) deployAgain(
 	if err != nil {
 		return nil, err
 	}
+	return s.deployBack(ctx, release, req, api.ProposedChange{Kind: api.ProposeRollback, Release: old.ID})
+}
+
+// deployBack stores the release of a rollback, and deploys it.
+func (s *Server) deployBack(
+	ctx context.Context, release *api.Release, req request, back api.ProposedChange,
+) (*api.Deployment, error) {
 	v := s.cfg.Store.View()
 	if err := s.checkHosts(ctx, v, release.App, release.Services); err != nil {
 		return nil, err
 	}
 	// A rollback that waits has no release yet: its variables would go out with the next deployment of anybody.
-	back := api.ProposedChange{Kind: api.ProposeRollback, Release: old.ID}
 	if err := s.hold(ctx, req, "rollback", release, back); err != nil {
 		return nil, err
 	}
 	var repeats api.ReleaseID
-	if v.TeamOf(old.App) != nil {
-		repeats = old.ID
+	if v.TeamOf(release.App) != nil {
+		repeats = repeated(v, back, release)
 	}
 	if err := v.CheckRollback(release, repeats); err != nil { // or the release would stay, as the newest one
 		return nil, err

@@ -264,7 +264,8 @@ func (s *Server) Earlier(app api.AppName) (manifest string, env map[string]strin
 func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c Commit) (err error) {
 	r := &pb.CreateBuildRequest{App: string(run.Target), Manifest: c.Manifest, ManifestFile: c.File, GitSha: run.Commit,
 		Description: fmt.Sprintf("%.100s %.10s %s", run.Branch, run.Commit, run.Title),
-		Options:     pb.Marshal(api.BuildOptions{Promote: true})}
+		Options:     pb.Marshal(api.BuildOptions{Promote: true}),
+		Project:     pb.Marshal(connectedProject(s.cfg.Store.View(), run.App))}
 	if c.Source != nil {
 		if r.Source, _, err = s.cfg.Objects.Put(ctx, c.Source, s.cfg.SourceMax); err != nil {
 			return err

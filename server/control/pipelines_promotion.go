@@ -56,7 +56,7 @@ func (s *Server) promotedRelease(
 	b := &api.Build{
 		ID: req.ids.Build(), App: a.Name, Author: p.Author, Reason: p.Reason, Authors: p.Authors, Promoted: origin.ID,
 		Description: origin.Description, GitSHA: origin.GitSHA, Manifest: origin.Manifest, Reads: p.Warnings,
-		ManifestFile: origin.ManifestFile, Services: origin.Services, Platform: origin.Platform,
+		ManifestFile: origin.ManifestFile, Services: origin.Services, Platform: origin.Platform, Project: origin.Project,
 		Images: map[api.ServiceName]api.Image{},
 	}
 	for name, image := range origin.Images {

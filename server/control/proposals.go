@@ -87,6 +87,7 @@ func (s *Server) checkChange(
 			return c, err
 		}
 		c.Release, c.Rehearse = r.ID, asked.Rehearse && c.Kind == api.ProposeRelease
+		c.CodeOnly = asked.CodeOnly && c.Kind == api.ProposeRollback
 	case api.ProposePromotion:
 		c.From, err = s.checkFrom(ctx, v, a, asked.From)
 		c.Rehearse = asked.Rehearse

@@ -44,7 +44,7 @@ func (s *Server) plan(
 		Rehearsal: rehearsalIf(p.Change.Rehearse),
 	}}
 	if back {
-		cmd.Deployment.Repeats = p.Change.Release
+		cmd.Deployment.Repeats = repeated(v, p.Change, r)
 	}
 	return cmd, r, s.checkProposed(ctx, v, a, &cmd, r)
 }
@@ -84,7 +84,7 @@ func (s *Server) proposedRelease(
 		return nil, nil, err
 	}
 	if p.Change.Kind == api.ProposeRollback {
-		r, err = s.releaseAgain(r, req, fmt.Sprintf("rollback to %s (v%d)", r.ID, r.Number), r.Services)
+		r, err = s.rolledBack(v, a, r, p.Change.CodeOnly, req)
 	} else if active, ok := v.Release(a.Release); ok && r.Number < active.Number {
 		err = api.Errorf(api.CodeConflict,
 			"release %s (v%d) is older than the active one; to go back run: slipway propose rollback %[1]s -a %[3]s",
@@ -233,7 +233,11 @@ func (s *Server) describeOutline(v *state.View, a *api.App, p *state.Proposal, r
 		running = &api.Release{App: a.Name}
 	}
 	before, err := s.releaseEnv(running)
-	after, err2 := s.releaseEnv(r)
+	variables := r
+	if active, ok := v.Release(a.Release); ok && p.Change.CodeOnly {
+		variables = active
+	}
+	after, err2 := s.releaseEnv(variables)
 	set, err3 := s.proposedValues(p)
 	if err := cmp.Or(err, err2, err3); err != nil {
 		return err
@@ -275,6 +279,8 @@ func deploySummary(p *state.Proposal, r *api.Release, set map[string]string) str
 	case p.Change.Kind == api.ProposeVariables:
 		return clipped("change the variables " +
 			strings.Join(slices.Concat(slices.Sorted(maps.Keys(set)), p.Change.Unset), ", "))
+	case p.Change.CodeOnly:
+		return fmt.Sprintf("roll back to the code of %s (v%d)", r.ID, r.Number)
 	case p.Change.Kind == api.ProposeRollback:
 		return fmt.Sprintf("roll back to %s (v%d)", r.ID, r.Number)
 	case p.Change.Kind == api.ProposePromotion:

@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -101,28 +100,6 @@ func (s *Server) promote(
 		overtaken = err == nil && now.Release != judged
 	}
 	return d, overtaken, err
-}
-
-// Rollback creates a new release with the build and the environment of an old one, and deploys it.
-func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
-	v, a, err := s.readApp(ctx, r.GetApp())
-	if err != nil {
-		return nil, pb.Error(err)
-	}
-	if r.GetId() == "" {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "no release is named; list them with: slipway releases -a %s",
-			a.Name))
-	}
-	old, err := findRelease(v, a, r.GetId())
-	if err != nil {
-		return nil, pb.Error(err)
-	}
-	if err := checkPlaces(v, old, ""); err != nil {
-		return nil, pb.Error(err)
-	}
-	d, err := s.deployAgain(ctx, old, s.request(ctx, r.GetRequestId()),
-		fmt.Sprintf("rollback to %s (v%d)", old.ID, old.Number), old.Services)
-	return document(d, err)
 }
 
 // deploy creates the deployment of a release. step is the name of the command.

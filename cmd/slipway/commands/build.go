@@ -25,8 +25,9 @@ type BuildFlags struct {
 	promote               bool // not a flag: set by deploy, not by build
 	rehearse              bool // a flag of deploy only
 	create                bool // not a flag: create the app if it does not exist
-	// commit is the commit of the source; if it is "", git is asked. Not a flag.
-	commit string
+	// commit and project say where the source is in git; if commit is "", git is asked. They are not flags.
+	commit  string
+	project *api.Project
 	// Edit changes the text of the manifest; nil leaves it as it is. This is not a flag either.
 	Edit func(text string) (string, error)
 }
@@ -106,6 +107,9 @@ func (s CLI) Build(
 		return b, shell.Usage("%s is not a directory; to name an app, use -a", dir)
 	}
 	options, err := f.options()
+	if err == nil {
+		err = s.CheckGuess(ctx, rack, app, dir)
+	}
 	if err != nil {
 		return b, err
 	}
@@ -138,9 +142,10 @@ func (s CLI) Build(
 	if err != nil {
 		return b, err
 	}
-	sha, description := f.commit, ""
+	sha, description, project := f.commit, "", f.project
 	if sha == "" {
 		sha, description = source.Describe(ctx, s.Shell, dir)
+		project = source.ProjectIn(ctx, s.Shell, dir)
 	}
 	if f.description != "" {
 		description = f.description
@@ -148,6 +153,7 @@ func (s CLI) Build(
 	err = s.Step("Starting build", func() (string, error) {
 		b, err = rack.CreateBuild(ctx, app, client.Build{
 			Source: digest, Manifest: m.Text, ManifestFile: m.Name, Description: description, GitSHA: sha, Options: options,
+			Project: project,
 		})
 		return "", m.Explain(err)
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 
@@ -33,6 +34,9 @@ func (s CLI) deployCommit(ctx context.Context, rack *client.Client, t gitTarget,
 	f := &BuildFlags{
 		promote: true, create: true, commit: commit, Compose: source.ComposeFlags{Pushed: true},
 		description: fmt.Sprintf("%s %.10s %.200s", t.branch, commit, subject),
+	}
+	if f.project = source.ProjectIn(ctx, s.Shell, "."); f.project != nil {
+		f.project.Dir = path.Clean("/" + t.dir)[1:]
 	}
 	b, err := verbs.Build(ctx, rack, t.app, filepath.Join(files, t.dir), f)
 	if err != nil {

@@ -138,6 +138,9 @@ func namedValues(what string, args []string) (map[string]string, error) {
 
 func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
 	rack, app, err := s.Open(ctx)
+	if err == nil && dir != "" {
+		err = s.CheckGuess(ctx, rack, app, ".")
+	}
 	if err == nil && (dir != "" || f.Image != "") {
 		err = s.EnsureApp(ctx, rack, app)
 	}

@@ -18,6 +18,7 @@ type PromoteFlags struct {
 	notesPrinted bool // the notes of the release were already printed
 	Continue     bool // do not promote, but let a canary go on
 	rehearse     bool
+	back         bool // it is a rollback
 }
 
 // rehearseUsage and rehearseHelp describe the flag --rehearse.
@@ -107,7 +108,8 @@ func (s CLI) promoteFrom(ctx context.Context, rack *client.Client, app, from api
 	return s.followProposal(ctx, rack, app, made.ID, p)
 }
 
-// afterPromotion prints the notes of the release, and then follows the deployment or only prints its ID.
+// afterPromotion prints the notes of the release and the variables that change, and then follows the deployment or only
+// prints its ID.
 func (s CLI) afterPromotion(
 	ctx context.Context, rack *client.Client, app api.AppName, d api.Deployment, p PromoteFlags,
 ) error {
@@ -120,6 +122,7 @@ func (s CLI) afterPromotion(
 			s.Say("note: %s", shell.Clean(note))
 		}
 	}
+	s.sayVariables(ctx, rack, &d, p.back)
 	if p.Wait {
 		return s.WatchDeployment(ctx, rack, app, string(d.ID), p.id)
 	}

@@ -47,7 +47,7 @@ func (s CLI) proposeCommand() *cobra.Command {
 		func(_ context.Context, args []string) error {
 			change.Kind, change.Release = api.ProposeRollback, api.ReleaseID(args[0])
 			return nil
-		})
+		}).Flags().BoolVar(&change.CodeOnly, "code-only", false, codeOnlyUsage)
 	add("env [NAME=VALUE...]", "Propose to deploy with other variables", "env LOG=debug --unset TRACE", 0, -1,
 		func(ctx context.Context, args []string) (err error) {
 			if change.Kind = api.ProposeVariables; len(args) > 0 || len(change.Unset) == 0 {

@@ -117,33 +117,6 @@ func (s CLI) releaseManifest(ctx context.Context, id string) error {
 	return s.Print(doc, func() error { return s.Println(strings.TrimSuffix(shell.Clean(r.Manifest), "\n")) })
 }
 
-func (s CLI) rollbackCommand() *cobra.Command {
-	p := PromoteFlags{}
-	c := s.NewCommand(shell.Command{
-		Use: "rollback RELEASE", Names: shell.ReleaseNames, Short: "Roll back to an earlier release",
-		Long: "Create a new release with the build and environment of an earlier one, and deploy it. The releases\n" +
-			"in between are kept.",
-		Example: "  slipway releases rollback v3", Args: shell.Between(1, 1),
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			var d api.Deployment
-			err = s.Step("Rolling back to "+args[0], func() (string, error) {
-				d, err = rack.Rollback(ctx, app, args[0])
-				return string(d.Release), err
-			})
-			if err != nil {
-				return err
-			}
-			return s.afterPromotion(ctx, rack, app, d, p)
-		},
-	})
-	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
-	return c
-}
-
 func (s CLI) diffCommand() *cobra.Command {
 	reveal := false
 	c := s.NewCommand(shell.Command{

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/api"
+	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
 	"slipway/cmd/slipway/source"
 )
@@ -65,6 +66,9 @@ func (s CLI) start(ctx context.Context, f startFlags) error {
 		return shell.Usage("there is no rack yet; to start one on this machine, run this in the source of Slipway: make up")
 	}
 	rack, app, err := s.Open(ctx)
+	if err == nil {
+		err = commands.New(s.Shell).CheckGuess(ctx, rack, app, ".")
+	}
 	if err != nil {
 		return err
 	}

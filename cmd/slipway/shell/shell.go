@@ -140,6 +140,9 @@ func (s *Shell) AppOrAll(ctx context.Context) (api.AppName, error) {
 	return app, err
 }
 
+// Guessed reports whether the name of an app was derived from the name of a directory.
+func (s *Shell) Guessed(app api.AppName) bool { return s.AppFlag == "" && s.guessed == app }
+
 // ExplainGuess adds to a "not found" error that the app name was derived from the directory.
 func (s *Shell) ExplainGuess(err error) error {
 	if s.guessed == "" || api.CodeOf(err) != api.CodeNotFound ||

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -206,12 +205,7 @@ const gitTimeout = 5 * time.Second
 func Describe(ctx context.Context, s *shell.Shell, dir string) (sha, description string) {
 	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
 	defer cancel()
-	git := func(args ...string) (string, error) {
-		c := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
-		c.Env = s.Environ()
-		out, err := c.Output()
-		return strings.TrimSpace(string(out)), err
-	}
+	git := func(args ...string) (string, error) { return askGit(ctx, s, dir, args...) }
 	sha, err := git("rev-parse", "HEAD")
 	if err != nil {
 		return "", ""

@@ -1,0 +1,84 @@
+package commands
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+// codeOnlyUsage describes the flag --code-only.
+const codeOnlyUsage = "keep the variables of the active release"
+
+func (s CLI) rollbackCommand() *cobra.Command {
+	p, codeOnly := PromoteFlags{}, false
+	c := s.NewCommand(shell.Command{
+		Use: "rollback RELEASE", Names: shell.ReleaseNames, Short: "Roll back to an earlier release",
+		Long: "Create a new release with the build and environment of an earlier one, and deploy it. The releases\n" +
+			"in between are kept. The command names the variables that change, and later deployments keep their\n" +
+			"old values. With --code-only, the variables stay as they are, such as a key that you have replaced.",
+		Example: "  slipway releases rollback v3\n  slipway releases rollback v3 --code-only", Args: shell.Between(1, 1),
+		Run: func(ctx context.Context, args []string) error { return s.rollback(ctx, args[0], codeOnly, p) },
+	})
+	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
+	c.Flags().BoolVar(&codeOnly, "code-only", false, codeOnlyUsage)
+	return c
+}
+
+func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p PromoteFlags) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	back := rack.Rollback
+	if codeOnly {
+		back = rack.RollbackCode
+	}
+	waiting, _ := rack.DiffReleases(ctx, app, "", "", false) // the rollback reports errors
+	var d api.Deployment
+	err = s.Step("Rolling back to "+release, func() (string, error) {
+		d, err = back(ctx, app, release)
+		return string(d.Release), err
+	})
+	if err != nil {
+		return err
+	}
+	if waiting.From != "" && len(waiting.Env) > 0 {
+		s.Say("Release %s has variables that were not live, and later deployments do not get them: %s", waiting.To,
+			changedNames(waiting.Env))
+	}
+	p.back = true
+	return s.afterPromotion(ctx, rack, app, d, p)
+}
+
+// sayVariables names the variables that a deployment changes. back means that it is a rollback.
+func (s CLI) sayVariables(ctx context.Context, rack *client.Client, d *api.Deployment, back bool) {
+	if d.Previous == "" {
+		return
+	}
+	diff, err := rack.DiffReleases(ctx, d.App, string(d.Previous), string(d.Release), false)
+	if err != nil { // the deployment goes on, so the command must follow it
+		s.Say("warning: the variables were not compared with those of the active release: %s", shell.Clean(err.Error()))
+		return
+	}
+	if len(diff.Env) == 0 {
+		return
+	}
+	s.Say("Variables that differ from the active release: %s", changedNames(diff.Env))
+	if back {
+		s.Say("To keep them as they were: slipway releases create-from --env-from %s --promote -a %s", d.Previous, d.App)
+	}
+}
+
+// changedNames lists variables without their values: "A (added), B (changed)".
+func changedNames(env []api.ValueDiff) string {
+	var names []string
+	for _, e := range env {
+		names = append(names, e.Name+" ("+strings.TrimSuffix(e.Change, "e")+"ed)")
+	}
+	return shell.OneLine(strings.Join(names, ", "))
+}
