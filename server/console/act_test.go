@@ -302,3 +302,41 @@ func TestNumbersArePlain(t *testing.T) {
 		t.Errorf("the axis has %v, and goes up to %g", ticks, ceiling(431))
 	}
 }
+
+// TestAValueIsEmptiedOnlyAfterAQuestion: the field for a new value begins empty, so one click must not send it.
+func TestAValueIsEmptiedOnlyAfterAQuestion(t *testing.T) {
+	const address = "apps/shop/variables/change?name=STRIPE_KEY"
+	for _, value := range []string{"", " \r\n"} {
+		u, f := newUser(t)
+		typed := url.Values{"value": {value}}
+		page := u.post(address, filled(u.get(address), typed))
+		answers(t, page, http.StatusOK, "STRIPE_KEY loses the value that it has")
+		calls(t, f)
+		answers(t, u.post(address, filled(page, typed)), http.StatusSeeOther)
+		calls(t, f, "SetEnv", "Promote")
+	}
+	u, _ := newUser(t)
+	const paste = "apps/shop/variables/set"
+	page := u.post(paste, filled(u.get(paste), url.Values{"text": {"STRIPE_KEY="}}))
+	answers(t, page, http.StatusOK, "empty</span><span><b>STRIPE_<wbr>KEY")
+}
+
+// TestGoingBackNamesTheVariables: they are compared with the active release, and can stay as they are.
+func TestGoingBackNamesTheVariables(t *testing.T) {
+	u, f := newUser(t)
+	const changed, address = "change</span><span><b>STRIPE_<wbr>KEY", "apps/shop/rollback?release=R11"
+	answers(t, u.get("apps/shop/releases/R11"), http.StatusOK, `selected>v13 (active)`, changed, "Only the code",
+		`name="also"`)
+	answers(t, u.get("apps/shop/deployments/D13"), http.StatusOK, changed, "Only the code")
+	answers(t, u.get(address), http.StatusOK, changed, "Only the code")
+	for _, codeOnly := range []bool{false, true} {
+		typed := url.Values{}
+		if codeOnly {
+			typed.Set("also", "1")
+		}
+		answers(t, u.post(address, filled(u.get(address), typed)), http.StatusSeeOther)
+		if r := calls(t, f, "Rollback")[0].request.(*pb.ObjectRequest); r.GetCodeOnly() != codeOnly {
+			t.Errorf("only the code: %v, and the request is %v", codeOnly, r)
+		}
+	}
+}

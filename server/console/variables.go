@@ -162,6 +162,8 @@ func difference(have, set map[string]string, replace bool) (items []item) {
 		switch old, ok := have[name]; {
 		case !ok:
 			items = append(items, item{Tone: "ok", Word: "add", Name: name})
+		case old != "" && set[name] == "":
+			items = append(items, item{Tone: "bad", Word: "empty", Name: name, Says: "loses its value"})
 		case old != set[name]:
 			items = append(items, item{Tone: "warn", Word: "change", Name: name})
 		default:
@@ -182,11 +184,24 @@ func difference(have, set map[string]string, replace bool) (items []item) {
 func askChangeVariable(l *call) (*form, error) {
 	app, r, err := l.newest()
 	name := l.query("name")
-	return l.variablesForm(&form{
+	f := l.variablesForm(&form{
 		Title: "Change " + name, Says: "Makes a new release in which the variable has this value.",
 		Fields:  []field{{Name: "value", Label: "New value", Kind: "area", Help: "As it is, without quotes."}},
 		Command: l.command("env set %s=VALUE --promote", name),
-	}, &app, &r, func() client.EnvChange { return client.EnvChange{Set: map[string]string{name: l.text("value")}} }), err
+	}, &app, &r, func() client.EnvChange { return client.EnvChange{Set: map[string]string{name: l.text("value")}} })
+	if l.r.PostForm.Has("value") && strings.TrimSpace(l.text("value")) == "" {
+		l.askBeforeEmptying(f, name)
+	}
+	return f, err
+}
+
+// askBeforeEmptying shows a form once more that would leave a variable empty. Its field begins so, whatever the value.
+func (l *call) askBeforeEmptying(f *form, name string) {
+	f.Fields = append(f.Fields, field{Name: "compared", Kind: "hidden", Value: "empty"})
+	f.Again, f.Danger = l.field("compared") != "empty", true
+	f.Warnings = append(f.Warnings,
+		fmt.Sprintf("The new value is empty, so %s loses the value that it has. Type one, or send the form again to empty it.",
+			name))
 }
 
 func askRemoveVariable(l *call) (*form, error) {

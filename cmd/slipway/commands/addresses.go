@@ -171,6 +171,8 @@ func (s CLI) removeAddress(ctx context.Context, address string, yes bool) error 
 	e, err := findAddress(ctx, rack, address)
 	if err == nil && len(e.Floating) > 0 && !yes {
 		err = s.Confirm(ctx, fmt.Sprintf("Clients will no longer reach the rack at %s. Remove it?", address))
+	} else if err == nil && !yes && s.Attended() {
+		err = s.Confirm(ctx, fmt.Sprintf("The records of %s will no longer follow the routers. Go on?", shell.OneLine(address)))
 	}
 	if err == nil {
 		err = s.Step("Removing "+shell.OneLine(address), func() (string, error) { return "", rack.RemoveAddress(ctx, address) })

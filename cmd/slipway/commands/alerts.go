@@ -30,6 +30,7 @@ func (s CLI) alertsCommand() *cobra.Command {
 		s.addChannelCommand(),
 		s.NewCommand(shell.Command{
 			Use: "remove NAME", Short: "Remove a channel", Args: shell.Between(1, 1), Names: shell.ChannelNames,
+			Loss:    shell.Loses("The rack forgets channel %s with its URL, and the messages that wait for it."),
 			Long:    "Remove a channel. The messages that wait for it are not sent any more.",
 			Example: "  slipway alerts remove slack", Run: s.removeChannel,
 		}),

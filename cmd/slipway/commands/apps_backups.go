@@ -141,6 +141,7 @@ func (s CLI) appBackupsCommand() *cobra.Command {
 	})
 	c.AddCommand(s.NewCommand(shell.Command{
 		Use: "remove BACKUP", Short: "Remove a backup of a whole app", Args: shell.Between(1, 1),
+		Loss:    s.appBackupLoss,
 		Long:    "Delete a backup of a whole app with all its parts, also in the bucket. Give its ID or its name.",
 		Example: "  slipway apps backups remove before-import -a shop",
 		Run: func(ctx context.Context, args []string) error {

@@ -20,7 +20,7 @@ func (s CLI) deleteAppCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "remove NAME", Names: shell.AppNames, Short: "Remove an app with its volumes, builds and releases",
 		Long: "Stop an app and delete everything that belongs to it. You cannot delete a locked app. If services\n" +
-			"have volumes, the command lists them and, on a terminal, asks for confirmation. You can restore the\n" +
+			"have volumes, the command lists them. On a terminal, it asks first. You can restore the\n" +
 			"app for 24 hours: slipway apps undelete.",
 		Example: "  slipway apps remove hello\n  slipway apps remove hello --yes", Args: shell.Between(1, 1),
 		Run: func(ctx context.Context, args []string) error { return s.deleteApp(ctx, api.AppName(args[0]), f) },
@@ -111,8 +111,11 @@ func (s CLI) deleteApp(ctx context.Context, app api.AppName, f deleteFlags) erro
 // not asked, because existing ones could not answer, and a deleted app can be restored.
 func (s CLI) confirmDeletion(ctx context.Context, rack *client.Client, app api.AppName, yes bool) error {
 	volumes, err := rack.Volumes(ctx, app)
-	if err != nil || len(volumes) == 0 {
-		return nil // the deletion reports errors; an older rack has no such call
+	if err != nil || len(volumes) == 0 { // the deletion reports errors; an older rack has no such call
+		if yes || !s.Attended() || api.CodeOf(err) == api.CodeNotFound {
+			return nil
+		}
+		return s.Confirm(ctx, fmt.Sprintf("App %s stops. After 24 hours, its releases and variables are gone. Go on?", app))
 	}
 	for _, v := range volumes {
 		made := ""

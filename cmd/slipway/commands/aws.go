@@ -23,6 +23,7 @@ func (s CLI) awsCommand() *cobra.Command {
 	})
 	c.AddCommand(s.setAWSCommand(), s.NewCommand(shell.Command{
 		Use: "remove", Short: "Leave AWS alone", Args: shell.Between(0, 0), Example: "  slipway aws remove",
+		Loss: shell.Loses("The rack forgets the account at AWS and its keys."),
 		Long: "Forget the account at AWS and its keys. This is refused while it holds something, or a pool gets its\n" +
 			"machines there.",
 		Run: s.removeAWS,

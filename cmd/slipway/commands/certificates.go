@@ -32,6 +32,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 		s.importCertificateCommand(),
 		s.NewCommand(shell.Command{
 			Use: "remove ID", Short: "Remove a certificate", Args: shell.Between(1, 1),
+			Loss:  shell.Loses("Certificate %s is deleted with its key. The routers stop using it at once."),
 			Names: shell.CertificateNames, Example: "  slipway certs remove imported:www.example.com",
 			Long: "Remove a certificate. The routers stop using it at once. If the rack requested it and an active\n" +
 				"release still has the domain, the rack requests another one.",

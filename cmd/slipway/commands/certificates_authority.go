@@ -18,6 +18,7 @@ func (s CLI) issuerCommand() *cobra.Command {
 	})
 	c.AddCommand(s.setIssuerCommand(), s.NewCommand(shell.Command{
 		Use: "remove", Short: "Stop requesting certificates", Example: "  slipway certs authority remove",
+		Loss: shell.Loses("The rack forgets the ACME CA, and renews no certificate any more."),
 		Long: "Stop requesting certificates. Those that the rack has stay in use until they expire.",
 		Run: func(ctx context.Context, _ []string) error {
 			rack, err := s.Connect(ctx)

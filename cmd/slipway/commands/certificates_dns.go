@@ -30,6 +30,7 @@ func (s CLI) dnsCommand() *cobra.Command {
 		s.setProviderCommand(),
 		s.NewCommand(shell.Command{
 			Use: "remove PROVIDER", Short: "Forget a DNS provider", Args: shell.Between(1, 1),
+			Loss:    shell.Loses("The rack forgets the login for %s, and renews no certificate that needs it."),
 			Example: "  slipway certs dns remove cloudflare",
 			Long:    "Make the rack forget a DNS provider and its login. Certificates stay in use until they expire.",
 			Run: func(ctx context.Context, args []string) error {

@@ -27,6 +27,7 @@ func (s CLI) contextCommand() *cobra.Command {
 		}),
 		s.NewCommand(shell.Command{
 			Use: "remove NAME", Names: shell.RackNames, Short: "Forget a rack and its token",
+			Loss:    shell.Loses("This machine forgets rack %s and its token. The rack cannot show a token again."),
 			Long:    "Forget a rack and its token on this machine. The rack itself does not change.",
 			Example: "  slipway context remove old", Args: shell.Between(1, 1),
 			Run: func(_ context.Context, args []string) error { return s.removeContext(args[0]) },

@@ -44,6 +44,7 @@ func (s CLI) removeDomainsCommand() *cobra.Command {
 	var file string
 	c := s.NewCommand(shell.Command{
 		Use: "remove HOST...", Short: "Remove host names that were added", Args: cobra.ArbitraryArgs,
+		Loss: s.appLoses("stops answering for these host names, and other apps can take them."),
 		Long: "Remove host names that slipway domains add has added. If the app does not have one of them, none is\n" +
 			"removed. Their certificates stay until they expire.",
 		Example: "  slipway domains remove shop.customer.example",

@@ -31,6 +31,7 @@ func (s CLI) drainsCommand() *cobra.Command {
 		s.addDrainCommand(),
 		s.NewCommand(shell.Command{
 			Use: "remove NAME", Short: "Remove a log drain", Args: shell.Between(1, 1),
+			Loss:  shell.Loses("The rack forgets log drain %s with its login. Lines that wait for it are not sent."),
 			Names: shell.DrainNames, Example: "  slipway drains remove logs-example-com",
 			Long: "Remove a log drain. Log lines that wait for it are not sent any more.", Run: s.removeDrain,
 		}),

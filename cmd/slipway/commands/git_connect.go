@@ -18,6 +18,7 @@ func (s CLI) connectionCommands() []*cobra.Command {
 	return []*cobra.Command{s.connectCommand(), s.gitDeployCommand(),
 		s.NewCommand(shell.Command{
 			Use: "disconnect", Short: "Stop following a repository", Example: "  slipway git disconnect -a shop",
+			Loss: s.appLoses("stops following its repository, and loses its previews with their data."),
 			Long: "Stop deploying the pushes to a repository, and remove the previews. The app keeps running.",
 			Run: func(ctx context.Context, _ []string) error {
 				return s.changeGit(ctx, "Disconnecting", (*client.Client).DisconnectGit)
@@ -59,6 +60,9 @@ func (s CLI) connectCommand() *cobra.Command {
 			"  slipway git connect acme/all -a api --dir services/api --path services/api --path lib --wait-for-checks",
 		Run: func(ctx context.Context, args []string) error {
 			rack, app, err := s.Open(ctx)
+			if err == nil {
+				err = s.CheckGuess(ctx, rack, app, ".")
+			}
 			if err == nil {
 				err = s.EnsureApp(ctx, rack, app)
 			}

@@ -27,6 +27,7 @@ func (s CLI) gitHostsCommand() *cobra.Command {
 		}),
 		s.NewCommand(shell.Command{
 			Use: "remove NAME", Short: "Remove a git host", Args: shell.Between(1, 1),
+			Loss:    shell.Loses("The rack forgets git host %s with its token and its rules."),
 			Long:    "Remove a git host and its token. No app may be connected to it.",
 			Example: "  slipway git hosts remove gitlab",
 			Run: func(ctx context.Context, args []string) error {

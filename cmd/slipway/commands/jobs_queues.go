@@ -19,6 +19,7 @@ func (s CLI) queuesCommand() *cobra.Command {
 	})
 	c.AddCommand(s.setQueueCommand(), s.NewCommand(shell.Command{
 		Use: "remove QUEUE", Short: "Remove a queue", Args: shell.Between(1, 1),
+		Loss:    shell.Loses("The rack forgets the limits of queue %s."),
 		Long:    "Remove a queue in which no job waits or runs. The queue named default loses only its limits.",
 		Example: "  slipway jobs queues remove images",
 		Run: func(ctx context.Context, args []string) error {

@@ -23,6 +23,7 @@ func (s CLI) loginsCommand() *cobra.Command {
 	c.AddCommand(s.loginProviderCommand(), s.loginRulesCommand(),
 		s.NewCommand(shell.Command{
 			Use: "remove PERSON", Short: "End the logins of a person, and refuse new ones", Args: shell.Between(1, 1),
+			Loss: shell.Loses("All logins and open shells of %s end, and new ones are refused."),
 			Long: "Log a person out of all browsers and CLIs. Open shells and other streams end within seconds. The\n" +
 				"person cannot log in again, whatever the provider says, until you run `slipway logins admit`.",
 			Example: "  slipway logins remove ann@example.com",
@@ -102,6 +103,7 @@ func (s CLI) loginProviderCommand() *cobra.Command {
 	})
 	c.AddCommand(s.setLoginProviderCommand(), s.NewCommand(shell.Command{
 		Use: "remove", Short: "Remove the provider", Example: "  slipway logins provider remove",
+		Loss: shell.Loses("The rack forgets the provider, its secret and the rules for subjects. All people are logged out."),
 		Long: "Remove the provider, and end the logins of all people. Rules for a subject go too.",
 		Run: func(ctx context.Context, _ []string) error {
 			return s.changeLogins(ctx, "Removing the", "removed", "provider",

@@ -20,6 +20,7 @@ func (s CLI) loginRulesCommand() *cobra.Command {
 	})
 	c.AddCommand(s.setLoginRuleCommand(), s.NewCommand(shell.Command{
 		Use: "remove NAME", Short: "Remove a rule", Args: shell.Between(1, 1),
+		Loss:    shell.Loses("People and jobs lose at once what rule %s has given them."),
 		Long:    "Remove a rule. People and jobs lose at once what it has given them.",
 		Example: "  slipway logins rules remove ops",
 		Run: func(ctx context.Context, args []string) error {

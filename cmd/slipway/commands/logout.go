@@ -11,6 +11,7 @@ import (
 func (s CLI) logoutCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: "logout [RACK]", Names: shell.RackNames, Short: "Log out of a rack", Args: shell.Between(0, 1),
+		Loss: s.logoutLoss,
 		Long: "Forget the current rack, or the one that you name, and its token on this machine. A login through\n" +
 			"the provider ends. A static token stays valid until it expires, or an admin removes it with\n" +
 			"`slipway tokens remove`.",
@@ -45,4 +46,20 @@ func (s CLI) logout(ctx context.Context, name string) error {
 	}
 	s.Say("Its token stays valid; to end that, an admin runs: slipway tokens remove NAME")
 	return nil
+}
+
+// logoutLoss names a static token. A person who has logged in through the provider can do that again.
+func (s CLI) logoutLoss(_ context.Context, args []string) (string, error) {
+	conf, err := s.LoadConfig()
+	if err != nil {
+		return "", err
+	}
+	name := shell.First(args)
+	if name == "" {
+		name, _, err = s.ChooseRack(conf)
+	}
+	if target, ok := conf.Racks[name]; !ok || target.Person != "" {
+		return "", err
+	}
+	return "This machine forgets rack " + name + " and its token. The rack cannot show a token again.", nil
 }

@@ -18,7 +18,7 @@ func (s CLI) removeNodeCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "remove NODE", Names: shell.NodeNames, Short: "Remove a node that is down or empty", Args: shell.Between(1, 1),
 		Long: "Remove a node that is down or empty. If it has the data of databases or volumes, the command lists\n" +
-			"them and, on a terminal, asks for confirmation. Their services wait until you restore the data or give\n" +
+			"them. On a terminal, it asks first. Services that had data there wait until you restore it or give\n" +
 			"it up. The agent of the node cannot connect any more; to join the machine again, empty its data\n" +
 			"directory first.",
 		Example: "  slipway nodes remove n3",
@@ -38,10 +38,16 @@ func (s CLI) removeNode(ctx context.Context, node string, yes bool) error {
 	for _, data := range allData(info.Volumes) {
 		fmt.Fprintf(s.Err, "Node %s has %s\n", shell.OneLine(info.Node.Name), data)
 	}
-	if len(info.Volumes) > 0 && !yes && shell.Terminal(s.In) != nil {
-		if err := s.Confirm(ctx, fmt.Sprintf("Remove node %s, and lose this data?", info.Node.Name)); err != nil {
-			return err
-		}
+	switch {
+	case yes:
+	case len(info.Volumes) > 0 && shell.Terminal(s.In) != nil:
+		err = s.Confirm(ctx, fmt.Sprintf("Remove node %s, and lose this data?", info.Node.Name))
+	case s.Attended():
+		err = s.Confirm(ctx, fmt.Sprintf("Node %s can join again only with an empty data directory. Go on?",
+			shell.OneLine(node)))
+	}
+	if err != nil {
+		return err
 	}
 	err = s.Step("Removing node "+shell.OneLine(node), func() (string, error) { return "", rack.RemoveNode(ctx, node) })
 	if err != nil {

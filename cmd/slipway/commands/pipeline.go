@@ -41,6 +41,7 @@ func (s CLI) pipelineCommand() *cobra.Command {
 		}),
 		s.NewCommand(shell.Command{
 			Use: "remove", Short: "Remove the gates of an app", Example: "  slipway pipeline remove",
+			Loss: s.appLoses("loses its gates, and the proposals that wait become stale."),
 			Long: "Remove the gates of an app. A freeze stays. Proposals that wait become stale.",
 			Run: s.changeGates("Removing the gates of ", func(ctx context.Context, rack *client.Client, app api.AppName) error {
 				return rack.SetPipeline(ctx, app, api.Pipeline{})

@@ -23,6 +23,7 @@ func (s CLI) previewsCommand() *cobra.Command {
 	c.AddCommand(s.enablePreviewsCommand(),
 		s.NewCommand(shell.Command{
 			Use: "disable", Short: "Remove all previews of an app", Example: "  slipway previews disable -a shop",
+			Loss: s.appLoses("loses all its previews, with their data, settings and variables."),
 			Long: "Remove the previews of an app, with their settings and variables. Pull requests get none any more.",
 			Run: func(ctx context.Context, _ []string) error {
 				return s.changeGit(ctx, "Disabling the previews of", (*client.Client).DisablePreviews)

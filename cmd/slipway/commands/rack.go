@@ -73,6 +73,7 @@ func (s CLI) serversCommand() *cobra.Command {
 	})
 	c.AddCommand(s.NewCommand(shell.Command{
 		Use: "remove SERVER", Short: "Remove a server for good", Args: shell.Between(1, 1),
+		Loss:    shell.Loses("Server %s is removed for good. It can join again only with an empty data directory."),
 		Example: "  slipway rack servers remove s2 --reason \"disk is broken\"",
 		Long: "Remove a server for good, by its ID or name. To join it again, empty its data directory first. The\n" +
 			"rack itself removes a server that has not answered for ten minutes, if at least three voters remain.",

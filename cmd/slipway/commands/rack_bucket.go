@@ -59,6 +59,7 @@ func (s CLI) bucketCommand() *cobra.Command {
 	set.Flags().StringVar(&at.AccessKey, "access-key", "", "ID of the access key, or role for that of the servers at EC2")
 	c.AddCommand(set, s.recoveryKeyCommand(), s.checkBucketCommand(), s.NewCommand(shell.Command{
 		Use: "remove", Short: "Stop copying to the bucket", Args: shell.Between(0, 0),
+		Loss:    shell.Loses("The rack forgets the bucket and its keys. New backups stay on the servers only."),
 		Example: "  slipway rack bucket remove",
 		Long:    "Stop copying to the bucket. What is in the bucket stays there, but the rack no longer uses it.",
 		Run: func(ctx context.Context, _ []string) error {

@@ -69,6 +69,7 @@ func (s CLI) recoveryKeyCommand() *cobra.Command {
 	replace := false
 	c := s.NewCommand(shell.Command{
 		Use: "key", Short: "Make a recovery key", Args: shell.Between(0, 0),
+		Loss: lossIf(&replace, "The states in the bucket that the old key opens are removed."),
 		Long: "Make the key with which the rack can come back from its bucket, and print it once. The rack keeps only\n" +
 			"the part that encrypts. With --replace, it stores its state for the new key, and then removes the\n" +
 			"states of its present life that the old key opens.\n\n" + oldKeyNote,

@@ -41,6 +41,7 @@ func (s CLI) rotateCommand() *cobra.Command {
 	var wait, force bool
 	c := s.NewCommand(shell.Command{
 		Use: "rotate", Short: "Replace the rack CA",
+		Loss:    lossIf(&force, "Machines that are off now have to join the rack again."),
 		Example: "  slipway rack ca rotate --wait --reason \"yearly\"\n  slipway rack ca rotate --force",
 		Long: "Replace the CA that signs the certificates of machines. The rack keeps running. First all\n" +
 			"machines learn to trust the new CA, then they get certificates from it, then the old one is\n" +

@@ -29,6 +29,7 @@ func (s CLI) upgradeCommand() *cobra.Command {
 	var c *cobra.Command
 	c = s.NewCommand(shell.Command{
 		Use: "upgrade", Short: "Upgrade the machines, show the progress of an upgrade, or finish it",
+		Loss:    lossIf(&finish, "When the upgrade is finished, no server can go back to the old version."),
 		Example: "  slipway rack upgrade --package bin/release\n  slipway rack upgrade\n  slipway rack upgrade --finish",
 		Long: "With --package, back up the rack, and upgrade one machine after the other over SSH: servers first, the\n" +
 			"leader last. This stops at the first machine that does not work afterwards, and never takes away the\n" +

@@ -31,6 +31,7 @@ func (s CLI) registriesCommand() *cobra.Command {
 		}),
 		s.NewCommand(shell.Command{
 			Use: "remove SERVER", Short: "Remove the login for a registry", Args: shell.Between(1, 1),
+			Loss:    shell.Loses("The rack forgets the password for %s. Builds that need it will fail."),
 			Names:   shell.RegistryNames,
 			Long:    "Remove the login for a registry. Builds that need it will fail.",
 			Example: "  slipway registries remove ghcr.io",

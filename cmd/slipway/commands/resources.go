@@ -219,6 +219,12 @@ func (s CLI) importResourceCommand() *cobra.Command {
 			})
 		})(cmd.Context(), args)
 	}
+	s.AskFirst(c, func(ctx context.Context, args []string) (string, error) {
+		if file == "" { // a terminal has no dump
+			return "", nil
+		}
+		return s.appLoses("loses what the dump replaces in %s. No backup is made first.")(ctx, args)
+	})
 	return c
 }
 

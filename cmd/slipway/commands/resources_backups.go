@@ -164,6 +164,7 @@ func (s CLI) backupsCommand() *cobra.Command {
 		}),
 		s.NewCommand(shell.Command{
 			Use: "remove BACKUP", Short: "Remove a backup", Args: shell.Between(1, 1),
+			Loss:    s.resourceBackupLoss,
 			Long:    "Delete a backup. The rack deletes the oldest ones itself.",
 			Example: "  slipway resources backups remove KABCDEFGHIJ",
 			Run: func(ctx context.Context, args []string) error {

@@ -20,6 +20,9 @@ import (
 func (s CLI) copyResourceCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: "copy FROM TO", Short: "Copy the data of a database into another one", Args: shell.Between(2, 2),
+		Loss: func(ctx context.Context, args []string) (string, error) {
+			return s.appLoses("can lose what %s has now: MySQL and MariaDB replace tables of the same name.")(ctx, args[1:])
+		},
 		Long: "Copy the data of a database into another one of the app, for example to move it to AWS.\n" +
 			"This does the same as `slipway resources export` and `import`, without a file on your\n" +
 			"machine. If it fails, the other database keeps the data it had before.\n\n" +

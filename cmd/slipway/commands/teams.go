@@ -38,6 +38,7 @@ func (s CLI) teamsCommand() *cobra.Command {
 				"stops nothing.",
 			Example: "  slipway teams set shop --memory 16GiB --cpu none"}, false),
 		s.NewCommand(shell.Command{Use: "remove TEAM", Short: "Remove a team", Args: shell.Between(1, 1),
+			Loss:    shell.Loses("Team %s is removed with its quota. Tokens that are for nothing else stop working for good."),
 			Long:    "Remove a team that has no apps. Tokens that are for nothing else are revoked.",
 			Example: "  slipway teams remove shop", Run: s.removeTeam}),
 	)

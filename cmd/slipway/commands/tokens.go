@@ -30,6 +30,7 @@ func (s CLI) tokensCommand() *cobra.Command {
 	}
 	c.AddCommand(lister, s.createTokenCommand(), s.NewCommand(shell.Command{
 		Use: "remove TOKEN", Names: shell.TokenNames, Short: "Remove a token", Args: shell.Between(1, 1),
+		Loss:    shell.Loses("Token %s stops working at once, and for good."),
 		Example: "  slipway tokens remove ci",
 		Long: "Delete a token, by its name or ID. It stops working at once, and open streams end within seconds.\n" +
 			"You cannot delete the last admin token that does not expire.",

@@ -122,6 +122,7 @@ func (s CLI) volumeBackupsCommand() *cobra.Command {
 			Args: shell.Between(0, 1), Example: "  slipway volumes backups list web", Run: s.listVolumeBackups}),
 		s.NewCommand(shell.Command{
 			Use: "remove BACKUP", Short: "Remove a backup of volumes", Args: shell.Between(1, 1),
+			Loss:    s.volumeBackupLoss,
 			Long:    "Delete a backup of volumes. The rack deletes the oldest ones itself. The space is free some hours later.",
 			Example: "  slipway volumes backups remove KABCDEFGHIJ", Run: s.deleteVolumeBackup,
 		}),

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"slipway/api"
@@ -101,5 +102,37 @@ func (s *Shell) CopyInput(ctx context.Context, to io.Writer, limit int64) error 
 			return fmt.Errorf("read standard input: %w", err)
 		}
 		return nil
+	}
+}
+
+// Attended reports whether a person can read a question, and answer it.
+func (s *Shell) Attended() bool { return Terminal(s.In) != nil && Terminal(s.Err) != nil }
+
+// Loss says in whole sentences what a command destroys; "" if it destroys nothing with these arguments.
+type Loss func(ctx context.Context, args []string) (string, error)
+
+// Loses returns a Loss that is always the same text. A %s in it stands for the arguments.
+func Loses(text string) Loss {
+	return func(_ context.Context, args []string) (string, error) {
+		return strings.Replace(text, "%s", strings.Join(args, ", "), 1), nil
+	}
+}
+
+// AskFirst gives a command the flag --yes. Without it, the command says on a terminal what is lost, and asks. Scripts
+// are not asked, because existing ones could not answer.
+func (s *Shell) AskFirst(c *cobra.Command, loss Loss) {
+	yes, run := c.Flags().BoolP("yes", "y", false, "do not ask"), c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if *yes || !s.Attended() {
+			return run(c, args)
+		}
+		lost, err := loss(c.Context(), args)
+		if err == nil && lost != "" {
+			err = s.Confirm(c.Context(), OneLine(lost)+" Go on?")
+		}
+		if err != nil {
+			return err
+		}
+		return run(c, args)
 	}
 }

@@ -122,6 +122,8 @@ type Command struct {
 	Args                      cobra.PositionalArgs
 	Names, SecondNames        NameKind // for completion: the first and second argument
 	Run                       func(ctx context.Context, args []string) error
+	// Loss is set for a command that cannot be undone; see AskFirst.
+	Loss Loss
 }
 
 // NewCommand returns the cobra command for v.
@@ -129,11 +131,15 @@ func (s *Shell) NewCommand(v Command) *cobra.Command {
 	if v.Args == nil {
 		v.Args = NoArgs
 	}
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use: v.Use, Short: v.Short, Long: v.Long, Example: v.Example, Aliases: v.Aliases, Args: v.Args,
 		RunE:              func(c *cobra.Command, args []string) error { return v.Run(c.Context(), args) },
 		ValidArgsFunction: s.Completion(v.Names, v.SecondNames),
 	}
+	if v.Loss != nil {
+		s.AskFirst(c, v.Loss)
+	}
+	return c
 }
 
 // NoArgs is for commands without arguments. An argument is usually a mistyped subcommand, so the error suggests one.
