@@ -80,6 +80,10 @@ func TestGitWebhooksAreOnlyHints(t *testing.T) {
 		defer f.stop()
 		first := f.connect(api.GitSettings{})
 		f.becomes(first, api.RunLive, "success")
+		if b, err := r.Build(r.ctx, "shop", ""); err != nil || b.Project == nil ||
+			!slices.Equal(b.Project.Remotes, []string{"127.0.0.1/acme/shop"}) || b.Project.Dir != "" {
+			t.Errorf("the build is of the project %+v: %v", b.Project, err)
+		}
 		r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "http://127.0.0.1:3000/acme/shop.git"}))
 		time.Sleep(time.Second) // virtual time
 		second, secret := f.push(version(2)), ""

@@ -325,9 +325,9 @@ func TestAValueIsEmptiedOnlyAfterAQuestion(t *testing.T) {
 func TestGoingBackNamesTheVariables(t *testing.T) {
 	u, f := newUser(t)
 	const changed, address = "change</span><span><b>STRIPE_<wbr>KEY", "apps/shop/rollback?release=R11"
-	answers(t, u.get("apps/shop/releases/R11"), http.StatusOK, `selected>v13 (active)`, changed, "Only the code",
+	answers(t, u.get("apps/shop/releases/R11"), http.StatusOK, `selected>v12 (active)`, changed, "Only the code",
 		`name="also"`)
-	answers(t, u.get("apps/shop/deployments/D13"), http.StatusOK, changed, "Only the code")
+	answers(t, u.get("apps/shop/deployments/D12"), http.StatusOK, "differ from v11", changed, "Only the code")
 	answers(t, u.get(address), http.StatusOK, changed, "Only the code")
 	for _, codeOnly := range []bool{false, true} {
 		typed := url.Values{}
@@ -339,4 +339,8 @@ func TestGoingBackNamesTheVariables(t *testing.T) {
 			t.Errorf("only the code: %v, and the request is %v", codeOnly, r)
 		}
 	}
+
+	f.behind.Store(1) // it would ignore the option, and bring the old variables back
+	answers(t, u.post(address, filled(u.get(address), url.Values{"also": {"1"}})), http.StatusConflict, "needs format 13")
+	calls(t, f)
 }

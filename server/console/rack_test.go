@@ -54,6 +54,8 @@ type fakeRack struct {
 
 	shells, entered, sent atomic.Int64 // opened shells, those that are open, and the output of floods in bytes
 	size                  atomic.Value // of the last terminal
+	// behind is how many formats the rack is older than one that rolls back the code alone.
+	behind atomic.Uint32
 }
 
 func (f *fakeRack) ago(d time.Duration) time.Time { return f.now.Add(-d) }
@@ -537,7 +539,7 @@ func (f *fakeRack) shell(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame], op
 }
 
 func (f *fakeRack) PlanUpgrade(context.Context, *pb.PlanUpgradeRequest) (*pb.Document, error) {
-	return pb.Doc(api.Upgrade{Format: 13}), nil
+	return pb.Doc(api.Upgrade{Format: 13 - f.behind.Load()}), nil
 }
 
 func (f *fakeRack) Rollback(context.Context, *pb.ObjectRequest) (*pb.Document, error) {
