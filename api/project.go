@@ -10,11 +10,11 @@ import (
 // gives no rights.
 type Project struct {
 	// Remotes name the repository, as RemoteName does.
-	Remotes []string `json:"remotes,omitempty"`
+	Remotes []string `json:"remotes,omitempty" since:"13"`
 	// Roots are the commits without a parent. A shallow clone does not know them.
-	Roots []string `json:"roots,omitempty"`
+	Roots []string `json:"roots,omitempty" since:"13"`
 	// Dir is the directory in the repository, with slashes; "" for its top.
-	Dir string `json:"dir,omitempty"`
+	Dir string `json:"dir,omitempty" since:"13"`
 }
 
 // RemoteName returns "host/path" for the URL of a git remote, without its user, password and port. It returns "" for a
