@@ -130,6 +130,39 @@ func (g *Generation) Source() string {
 // KeptGeneration is how long a generation is kept after it was replaced.
 const KeptGeneration = 24 * time.Hour
 
+// Left returns when an older generation went out of use. It has nothing that was written later.
+func (g *Generation) Left() time.Time { return g.Until.Add(-KeptGeneration) }
+
+// Replaced returns the generation whose place the one in use has taken; nil if that is not kept.
+func (r *VolumeRecord) Replaced() *Generation {
+	return r.firstOlder(func(g *Generation) bool { return g.Left().Equal(r.Current.Since) })
+}
+
+// firstOlder returns the first older generation that is whole and fits; nil for none.
+func (r *VolumeRecord) firstOlder(fits func(*Generation) bool) *Generation {
+	for i := range r.Older {
+		if g := &r.Older[i]; !g.Unfinished && fits(g) {
+			return g
+		}
+	}
+	return nil
+}
+
+// RevertCommand returns the command that goes back to a generation of a volume, which has a name or an ID. It names the
+// generation, so it means the same after the data have moved or were replaced again.
+func RevertCommand(app AppName, volume string, generation int32) string {
+	return fmt.Sprintf("slipway volumes revert %s --generation %d -a %s", volume, generation, app)
+}
+
+// Undo returns the end of a message, with the command that goes back to what was Replaced; "" if there is none.
+func (r *VolumeRecord) Undo() string {
+	g := r.Replaced()
+	if g == nil {
+		return ""
+	}
+	return "; to go back: " + RevertCommand(r.App, string(r.ID), g.Number)
+}
+
 // RestoreStatus is the status of a restore.
 type RestoreStatus string
 
@@ -198,9 +231,8 @@ func (r *VolumeRecord) AwaitStart(ready bool, waited time.Duration) (more bool, 
 	if ready || waited < startMax {
 		return !ready, nil
 	}
-	return false, Errorf(CodeConflict,
-		"%s is not ready on generation %d after %s; see: slipway why %s -a %s; to go back: slipway volumes revert %s -a %s",
-		r.Name(), r.Current.Number, startMax, r.Service, r.App, r.ID, r.App)
+	return false, Errorf(CodeConflict, "%s is not ready on generation %d after %s; see: slipway why %s -a %s%s",
+		r.Name(), r.Current.Number, startMax, r.Service, r.App, r.Undo())
 }
 
 // VolumeStatus is a record with what follows from the rest of the state.
@@ -215,6 +247,16 @@ type VolumeStatus struct {
 	Idle bool `json:"idle,omitempty"`
 	// Services are those that have the volumes, unless that is only the one that the record is named after.
 	Services []ServiceName `json:"services,omitempty"`
+}
+
+// WayBack returns the generation for a revert that names none; nil if there is none. What a move has left is only an
+// earlier state of the data in use. It is taken if there is nothing else, and nobody can mean to undo a restore.
+func (v *VolumeStatus) WayBack() *Generation {
+	g := v.firstOlder(func(g *Generation) bool { return !g.Moved })
+	if g == nil && (v.Restore == nil || v.Loss != nil) {
+		return v.firstOlder(func(g *Generation) bool { return g.Moved })
+	}
+	return g
 }
 
 // Loss says why the data of a volume cannot be used, and how to go on without them.

@@ -72,8 +72,8 @@ func UpgradedImage(spec *api.ServiceSpec, version, image string) (string, error)
 		return "", api.Errorf(api.CodeConflict, "resource %s runs %s already", name, image)
 	case slices.Compare(to.version[:n], from.version[:n]) < 0:
 		return "", api.Errorf(api.CodeConflict,
-			"resource %s runs version %s, and %s is older; to undo an upgrade of the last day: slipway volumes revert %s", name, from,
-			to, name)
+			"resource %s runs version %s, and %s is older; to undo an upgrade of the last day, find its generation "+
+				"with slipway volumes, and type: slipway volumes revert %[1]s --generation NUMBER", name, from, to)
 	}
 	return image, nil
 }

@@ -258,7 +258,7 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 		}
 	}
 	r.query("UPDATE notes SET note = 'newer'")
-	r.mentions(restore(oldest), "Backing up database... OK", "A restore does not change volumes", "slipway volumes revert database -a ledger")
+	r.mentions(restore(oldest), "Backing up database... OK", "A restore does not change volumes", "slipway volumes revert database --generation ")
 	note("good")
 	r.Must("volumes", "revert", "database", "--yes", "-a", ledgerApp)
 	note("newer")

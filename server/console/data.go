@@ -102,14 +102,6 @@ func sizesOf(r *api.VolumeStatus, all []api.VolumeInfo) []api.VolumeInfo {
 	})
 }
 
-// wayBack returns the generation that a revert would put into use; nil for none.
-func wayBack(r *api.VolumeStatus) *api.Generation {
-	if i := slices.IndexFunc(r.Older, func(g api.Generation) bool { return !g.Unfinished }); i >= 0 {
-		return &r.Older[i]
-	}
-	return nil
-}
-
 // backup returns the backup of a database that the address names.
 func (l *call) backup() (*api.Backup, error) {
 	all, err := l.rack.Backups(l, l.app())

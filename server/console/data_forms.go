@@ -208,14 +208,14 @@ func askRevert(l *call) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := wayBack(r)
+	g := r.WayBack()
 	if g == nil {
 		return nil, api.Errorf(api.CodeNotFound, "the rack has no earlier data of %s any more; restore a backup", r.Name())
 	}
 	return l.dataForm(&form{
 		Title: "Go back to the earlier data of " + r.Name(), Label: "Replace the data", Danger: true, Confirm: r.Name(),
-		Says: fmt.Sprintf("Restarts %s on node %s, with the data from before they were last replaced. What was written since is not in them.",
-			r.Name(), g.NodeName) + keptADay,
+		Says: fmt.Sprintf("Restarts %s on node %s, with its data of %s. What was written since is not in them.",
+			r.Name(), g.NodeName, api.FormatMoment(g.Left().Truncate(time.Second))) + keptADay,
 		Command: l.command("volumes revert %s --generation %d", r.ID, g.Number), Basis: generations(*r),
 		do: func() (outcome, error) {
 			_, err := l.rack.RevertVolume(l, l.app(), r.ID, g.Number)

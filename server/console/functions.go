@@ -29,7 +29,7 @@ func (c *Console) functions() template.FuncMap {
 		"trust":     func(cert *api.Certificate) string { return certificateState(c.cfg.Now(), cert) },
 		"cores":     func(m api.MilliCPU) string { return number(float64(m) / 1000) },
 		"many":      many,
-		"back":      wayBack,
+		"back":      (*api.VolumeStatus).WayBack,
 		"kept":      dataOf,
 		"silenced":  silenced,
 		"upper":     upper,

@@ -64,15 +64,15 @@ func (s CLI) restoreApp(ctx context.Context, rack *client.Client, b *api.AppBack
 			return err
 		}
 	}
-	var begun []api.VolumeRecord
+	var parts []api.VolumeRecord
 	if err := s.Step("Restoring "+string(b.App), func() (_ string, err error) {
-		begun, err = s.switchData(ctx, rack, b, "")
+		parts, err = s.switchData(ctx, rack, b, "")
 		return fmt.Sprintf("backup %s: %s", b.ID, partsLine(b)), err
 	}); err != nil {
 		return err
 	}
-	s.sayWayBack(b.App, done.Before, begun)
-	err := s.Step("Starting", func() (string, error) { return "", s.awaitRestored(ctx, rack, begun, true) })
+	s.sayWayBack(b.App, done.Before, parts)
+	err := s.Step("Starting", func() (string, error) { return "", s.awaitRestored(ctx, rack, parts, true) })
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (s CLI) restoreApp(ctx context.Context, rack *client.Client, b *api.AppBack
 	return s.Print(done, shell.Nothing)
 }
 
-// switchData restores a backup into its app or into a clone, and waits until all parts are in use.
+// switchData restores a backup into its app or into a clone, and returns the parts when all are in use.
 func (s CLI) switchData(
 	ctx context.Context, rack *client.Client, b *api.AppBackup, clone api.AppName,
 ) ([]api.VolumeRecord, error) {
@@ -96,31 +96,34 @@ func (s CLI) switchData(
 }
 
 // awaitRestored waits until the generations that a restore fills are in use, and with ready until they are served.
+// It brings the records up to date.
 func (s CLI) awaitRestored(ctx context.Context, rack *client.Client, begun []api.VolumeRecord, ready bool) error {
 	for i := range begun {
 		into := begun[i].Restore.Into.Number
-		if _, err := s.awaitVolume(ctx, rack, &begun[i], func(v *api.VolumeStatus) (bool, error) {
+		now, err := s.awaitVolume(ctx, rack, &begun[i], func(v *api.VolumeStatus) (bool, error) {
 			if last := v.Restore; last != nil && last.Into.Number == into && last.Status == api.RestoreFailed {
 				return false, api.Errorf(api.CodeConflict, "%s was not restored: %s; no data of %s have changed", v.Name(),
 					last.Message, v.App)
 			}
 			return v.AwaitRestore(into, !ready || v.Ready || v.Idle, s.Now())
-		}); err != nil {
+		})
+		if err != nil {
 			return err
 		}
+		begun[i] = now.VolumeRecord
 	}
 	return nil
 }
 
-func (s CLI) sayWayBack(app api.AppName, before api.BackupID, begun []api.VolumeRecord) {
+func (s CLI) sayWayBack(app api.AppName, before api.BackupID, parts []api.VolumeRecord) {
 	if before != "" {
 		s.Say("To go back: slipway apps restore %s --backup %s", app, before)
 		return
 	}
 	var commands []string
-	for _, r := range begun {
-		if r.Current.Node != "" {
-			commands = append(commands, fmt.Sprintf("slipway volumes revert %s -a %s", r.ID, app))
+	for _, r := range parts {
+		if old := r.Replaced(); old != nil {
+			commands = append(commands, api.RevertCommand(app, string(r.ID), old.Number))
 		}
 	}
 	if len(commands) > 0 {

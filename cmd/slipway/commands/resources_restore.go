@@ -158,10 +158,7 @@ func (r restore) fill(ctx context.Context, done restored, begin func() (api.Volu
 	if r.backup.Partial() {
 		r.Say("Other databases and roles were not restored: backup %s has only the database of the app.", r.backup.ID)
 	}
-	if len(now.Older) > 0 && now.Older[0].Until.After(now.Restore.Ended) {
-		r.Say("What node %s has of the old data is kept for a day; to go back: slipway volumes revert %s -a %s",
-			now.Older[0].NodeName, r.into, r.app)
-	}
+	r.sayKept(&now, string(r.into))
 	r.adviseRackBackup()
 	return done, nil
 }

@@ -91,8 +91,10 @@ func (s CLI) followUpgrade(ctx context.Context, rack *client.Client, begun *api.
 		s.Say("Note: %s", shell.OneLine(done.Notes))
 	}
 	s.Say("Write %s into the manifest. Until then, deployments keep it running and say so.", done.To)
-	s.Say("%s and its data are kept for a day; to go back, without what is written from now on: slipway volumes revert %s -a %s",
-		done.From, done.Resource, begun.App)
+	if old := now.Replaced(); old != nil {
+		s.Say("%s and its data are kept for a day; to go back, without what is written from now on: %s", done.From,
+			api.RevertCommand(begun.App, done.Resource, old.Number))
+	}
 	s.adviseRackBackup()
 	return s.Print(done, shell.Nothing)
 }

@@ -154,27 +154,25 @@ func (s CLI) revertCommand() *cobra.Command {
 		Use: "revert SERVICE|RESOURCE|ID", Short: "Go back to the data from before a restore", Args: shell.Between(1, 1),
 		Long: "Go back to the generation of a volume that a restore, upgrade or give-up has replaced. The service\n" +
 			"restarts on the node of that generation, a database with the version that it had. The present\n" +
-			"generation is kept for a day, so a second revert undoes the first.",
+			"generation is kept for a day, so a second revert undoes the first. What a move has left behind does\n" +
+			"not count as the generation before, if there has been a restore: name it with --generation.",
 		Example: "  slipway volumes revert database\n  slipway volumes revert database --generation 2",
 		Run: func(ctx context.Context, args []string) error {
-			wanted := func(g api.Generation) bool { return !g.Unfinished && (generation == 0 || g.Number == generation) }
-			rack, v, err := s.findVolume(ctx, args[0],
-				func(v *api.VolumeStatus) bool { return slices.ContainsFunc(v.Older, wanted) })
+			rack, v, err := s.findVolume(ctx, args[0], func(v *api.VolumeStatus) bool { return revertTo(v, generation) != nil })
 			if err != nil {
 				return err
 			}
-			i := slices.IndexFunc(v.Older, wanted)
-			if i < 0 {
-				return api.Errorf(api.CodeNotFound, "%s has no such older generation; see: slipway volumes -a %s", v.Name(),
-					v.App)
+			g := revertTo(&v, generation)
+			if g == nil {
+				return noWayBack(&v, generation)
 			}
 			if !yes {
-				if err := s.Confirm(ctx, fmt.Sprintf("Restart %s of %s with generation %d of its data, on node %s?",
-					ownerOf(&v), v.App, v.Older[i].Number, v.Older[i].NodeName)); err != nil {
+				if err := s.Confirm(ctx, fmt.Sprintf("Restart %s of %s with generation %d of its data, on node %s, %s?",
+					ownerOf(&v), v.App, g.Number, g.NodeName, contentOf(g))); err != nil {
 					return err
 				}
 			}
-			return s.revert(ctx, rack, v, v.Older[i].Number)
+			return s.revert(ctx, rack, v, g)
 		},
 	})
 	c.Flags().Int32Var(&generation, "generation", 0, "the generation to go back to (default: the one before)")
@@ -182,22 +180,55 @@ func (s CLI) revertCommand() *cobra.Command {
 	return c
 }
 
+// revertTo returns the generation with a number, or the usual one for 0; nil if a revert cannot go there.
+func revertTo(v *api.VolumeStatus, number int32) *api.Generation {
+	if number == 0 {
+		return v.WayBack()
+	}
+	if i := slices.IndexFunc(v.Older, func(g api.Generation) bool { return !g.Unfinished && g.Number == number }); i >= 0 {
+		return &v.Older[i]
+	}
+	return nil
+}
+
+// noWayBack is the error for a number that revertTo does not find.
+func noWayBack(v *api.VolumeStatus, number int32) error {
+	if i := slices.IndexFunc(v.Older, func(g api.Generation) bool { return g.Moved }); i >= 0 && number == 0 {
+		return api.Errorf(api.CodeNotFound,
+			"%s has no data from before a restore any more, only the copy that a move has left; to go back to that, %s: %s",
+			v.Name(), contentOf(&v.Older[i]), api.RevertCommand(v.App, string(v.ID), v.Older[i].Number))
+	}
+	return api.Errorf(api.CodeNotFound, "%s has no such older generation; see: slipway volumes -a %s", v.Name(), v.App)
+}
+
+// contentOf says from when the data of a generation are that is not in use.
+func contentOf(g *api.Generation) string {
+	return "without what was written since " + api.FormatMoment(g.Left().Truncate(time.Second))
+}
+
+// sayKept says how to go back to the data that a restore has replaced. name is that of the volume, or its ID.
+func (s CLI) sayKept(v *api.VolumeStatus, name string) {
+	if old := v.Replaced(); old != nil {
+		s.Say("What node %s has of the old data is kept for a day; to go back: %s", old.NodeName,
+			api.RevertCommand(v.App, name, old.Number))
+	}
+}
+
 // revert goes back to a generation, and waits until the service is ready on it if it was ready before.
-func (s CLI) revert(ctx context.Context, rack *client.Client, v api.VolumeStatus, generation int32) error {
+func (s CLI) revert(ctx context.Context, rack *client.Client, v api.VolumeStatus, g *api.Generation) error {
 	err := s.Step("Reverting "+v.Name(), func() (string, error) {
-		record, err := rack.RevertVolume(ctx, v.App, v.ID, generation)
+		record, err := rack.RevertVolume(ctx, v.App, v.ID, g.Number)
 		if err != nil {
 			return "", err
 		}
 		began, wasReady := s.Now(), v.Ready || v.Resource != ""
 		v, err = s.awaitVolume(ctx, rack, &record, func(now *api.VolumeStatus) (bool, error) {
 			if now.Loss != nil {
-				return false, api.Errorf(api.CodeConflict, "%s; to undo this: slipway volumes revert %s -a %s", now.Loss.Cause,
-					now.ID, now.App)
+				return false, api.Errorf(api.CodeConflict, "%s%s", now.Loss.Cause, now.Undo())
 			}
 			return now.AwaitStart(now.Ready || !wasReady, s.Now().Sub(began))
 		})
-		return fmt.Sprintf("generation %d, on node %s", generation, record.Current.NodeName), err
+		return fmt.Sprintf("generation %d, on node %s, %s", g.Number, g.NodeName, contentOf(g)), err
 	})
 	if err != nil {
 		return err

@@ -78,11 +78,8 @@ func (r *volumeRestore) run(ctx context.Context, args []string) error {
 	if before != "" {
 		r.Say("What was there before is in backup %s.", before)
 	}
-	if r.path == "" && len(now.Older) > 0 && now.Older[0].Until.After(now.Restore.Ended) {
-		r.Say("What node %s has of the old data is kept for a day; to go back: slipway volumes revert %s -a %s",
-			now.Older[0].NodeName, now.ID, app)
-	}
 	if r.path == "" {
+		r.sayKept(&now, string(now.ID))
 		r.adviseRackBackup()
 	}
 	return r.Print(now.VolumeRecord, shell.Nothing)
