@@ -56,7 +56,7 @@ func (a archive) load(ctx context.Context, p api.Point, into target) error {
 		if err != nil {
 			return err
 		}
-		return replay(ctx, r, into, false, "recovery_target_lsn="+last.String())
+		return replay(ctx, r, into, false, last, "recovery_target_lsn="+last.String())
 	}
 	return cmp.Or[error](failed, api.Errorf(api.CodeNotFound, "a file that it needs has gone from the vault"))
 }
@@ -64,12 +64,13 @@ func (a archive) load(ctx context.Context, p api.Point, into target) error {
 // prove restores a base backup up to its marker, and checks its tables and indexes. The error explains any other
 // verdict than proved.
 func (a archive) prove(ctx context.Context, r reach, into target) (verdict, error) {
+	var last lsn
 	err := a.unpack(ctx, r.base, into)
 	if err == nil {
-		_, err = a.sendWAL(ctx, r, r.point(r.base.ended, r.base.end), into)
+		last, err = a.sendWAL(ctx, r, r.point(r.base.ended, r.base.end), into)
 	}
 	if err == nil {
-		err = replay(ctx, r, into, true, "recovery_target_name="+marker(r.base.id))
+		err = replay(ctx, r, into, true, last, "recovery_target_name="+marker(r.base.id))
 	}
 	_, unreadable := errors.AsType[*fileError](err)
 	_, wrong := errors.AsType[*invalidError](err)
@@ -132,14 +133,15 @@ func (a archive) copyBase(ctx context.Context, b *base, w io.Writer) error {
 	return nil
 }
 
-// replay lets Postgres replay the WAL in a target up to a setting. It fails if the WAL ends before that.
-func replay(ctx context.Context, r reach, into target, proof bool, upTo string) error {
+// replay lets Postgres replay the WAL in a target up to a setting. It fails if the WAL ends before that. last is where
+// the record begins that the setting names. The new timeline branches off that of this record, and not off a later one.
+func replay(ctx context.Context, r reach, into target, proof bool, last lsn, upTo string) error {
 	script := fmt.Sprintf("segment=%d proof=", uint64(r.base.segment))
 	if proof {
 		script += "yes"
 	}
 	script += "\nset --"
-	timeline := fmt.Sprintf("recovery_target_timeline=%d", r.history.path.last())
+	timeline := fmt.Sprintf("recovery_target_timeline=%d", r.history.path.timelineAt(last))
 	for _, flag := range slices.Concat(into.flags, []string{"-c", timeline, "-c", upTo}) {
 		script += " '" + strings.ReplaceAll(flag, "'", `'\''`) + "'"
 	}

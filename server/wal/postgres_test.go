@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -297,5 +298,41 @@ func TestJoinedPiecesRestoreTheSame(t *testing.T) {
 	a.has(a.at(middle), "1 2 3")
 	if a.follow(db).history != f.history {
 		t.Error("the history was not continued")
+	}
+}
+
+// TestTheArchiveGoesOnAfterARestore: whether two switches in the same segment lie before the target, or after it.
+func TestTheArchiveGoesOnAfterARestore(t *testing.T) {
+	a, db, f := begun(t)
+	db.sql("ALTER SYSTEM SET wal_keep_size = '1GB'; SELECT pg_reload_conf();")
+	second := db.standby()
+	third := second.standby()
+	var moments []time.Time
+	for i, next := range []*server{second, third, nil} {
+		db.sql(insert(i + 2))
+		moments = append(moments, moment())
+		db.sql(insert(-1) + "DELETE FROM t WHERE n < 0")
+		a.check(f.catchUp(t.Context()))
+		a.fails(f.cut(), "connection")
+		if next != nil {
+			db.stop("fast")
+			next.sql("SELECT pg_promote()")
+			third.await("SELECT pg_ls_dir('pg_wal') INTERSECT SELECT '00000002.history'", "00000002.history")
+			db, f = next, a.follow(next)
+		}
+	}
+	if p := a.catalog()[0].path; len(p) != 2 || p[0].at>>20 != p[1].at>>20 {
+		t.Fatalf("the switches are not in one segment: %v", p)
+	}
+	for i, rows := range []string{"1 2", "1 2 3", "1 2 3 4"} {
+		restored, own := a.restored(a.at(moments[i])), newArchive(t)
+		next := own.follow(restored)
+		if p := next.server.path; !slices.IsSortedFunc(p, func(a, b fork) int { return cmp.Compare(a.at, b.at) }) {
+			t.Errorf("the timelines go backwards: %v", p)
+		}
+		own.base(next)
+		restored.sql(insert(9))
+		own.check(next.catchUp(t.Context()))
+		own.has(own.latest(), rows+" 9")
 	}
 }

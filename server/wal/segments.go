@@ -157,12 +157,24 @@ func (s *segments) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// flush writes a segment. The one in which a timeline begins has its name.
+// flush writes a segment as Postgres has it: a file for each timeline in it, from its beginning to where that timeline
+// ends. A restore may stop on any of them, and the restored server needs them all to send the segment.
 func (s *segments) flush() error {
-	name := fmt.Sprintf("%08X%08X%08X", s.path.timelineAt(s.at+s.size-1), uint64(s.at>>32), uint64(s.at%(1<<32)/s.size))
-	content := bytes.TrimRight(s.buf, "\x00")
+	timelines := []uint32{s.path.timelineAt(s.at)}
+	for _, f := range s.path {
+		if s.at < f.at && f.at < s.at+s.size {
+			timelines = append(timelines, f.timeline)
+		}
+	}
+	for _, timeline := range timelines {
+		end, _ := s.path.end(timeline) // it is on the path
+		name := fmt.Sprintf("%08X%08X%08X", timeline, uint64(s.at>>32), uint64(s.at%(1<<32)/s.size))
+		if err := s.file(name, bytes.TrimRight(s.buf[:min(end-s.at, lsn(len(s.buf)))], "\x00")); err != nil {
+			return err
+		}
+	}
 	s.at, s.buf = s.at+s.size, s.buf[:0]
-	return s.file(name, content)
+	return nil
 }
 
 func (s *segments) file(name string, content []byte) error {
