@@ -85,6 +85,23 @@ func (r *VolumeRecord) Standby(number int32) *Standby {
 // restored to an earlier state, and it may have the newest data.
 const ExitWasPrimary = 66
 
+// Servers that were restored to a time before a switch have the roles of a database wrong. The leader records that with
+// these two problems, which the rack recognises.
+const (
+	// ProblemForgotten is that of a primary, if a copy shows that another may have taken over.
+	ProblemForgotten = "the copies have newer roles, which the servers have forgotten"
+	// ProblemNewest is that of the standby that was the primary last.
+	ProblemNewest = "it has the data of the newest primary, which the servers have forgotten"
+)
+
+// Newest returns the standby that has newer data than the generation in use, see ProblemNewest; nil for none.
+func (r *VolumeRecord) Newest() *Standby {
+	if i := slices.IndexFunc(r.Standbys, func(s Standby) bool { return s.Problem == ProblemNewest }); i >= 0 {
+		return &r.Standbys[i]
+	}
+	return nil
+}
+
 // LowersLimits reports whether a standby has ended because a limit such as max_connections is lower than that of the
 // primary. Postgres allows that only if the primary restarts first.
 func (p *Process) LowersLimits() bool {

@@ -48,6 +48,7 @@ const (
 	formatLent         = 12 // a one-off, timer or hook can record where volumes are
 	formatProofs       = 12 // nodes have a ProofHash
 	FormatProjects     = 13 // a build records where its source is in git
+	FormatForgotten    = 13 // a revert can go to a standby that was the primary, which the servers had forgotten
 )
 
 // Later returns the commands that were added after the first format, by format.

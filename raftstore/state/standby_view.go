@@ -109,9 +109,12 @@ func LastWords(p *api.Process) string {
 
 // CopiesOf describes the copies of a database; nil if it has no standbys and should have none.
 func (v *View) CopiesOf(r *api.VolumeRecord) *api.CopiesInfo {
-	info := &api.CopiesInfo{Wanted: v.CopiesWanted(r), Standbys: []api.StandbyInfo{}, Why: v.NoFailover(r)}
+	info := &api.CopiesInfo{Wanted: v.CopiesWanted(r), Standbys: []api.StandbyInfo{}, Why: v.WhyUnsafe(r)}
 	if info.Safe = info.Why == ""; info.Wanted < 2 && len(r.Standbys) == 0 {
 		return nil
+	}
+	if f := v.ForgottenOf(r); f != nil && f.Newest != nil {
+		info.Why += "; to go on with them: " + strings.Join(f.Next, "; then: ")
 	}
 	for _, s := range r.Standbys {
 		one := api.StandbyInfo{Node: s.NodeName, Status: s.Status, Problem: s.Problem}
@@ -127,7 +130,7 @@ func (v *View) CopiesOf(r *api.VolumeRecord) *api.CopiesInfo {
 			one.Problem = "its node is down"
 		case p != nil && p.Live():
 			one.Process = p.ID
-		case p != nil && Crashed(p):
+		case p != nil && Crashed(p) && s.Problem != api.ProblemNewest:
 			one.Problem = LastWords(p)
 		default:
 			one.Problem = cmp.Or(one.Problem, "it does not run")

@@ -19,7 +19,7 @@ type (
 		Volume api.VolumeID
 		Suffix string
 	}
-	// RevertVolume puts an older generation back into use.
+	// RevertVolume puts an older generation back into use, or that of a standby with the newest data: see Forgotten.
 	RevertVolume struct {
 		App        api.AppName
 		Volume     api.VolumeID
@@ -186,6 +186,13 @@ func (c *change) revertVolume(cmd RevertVolume) *api.Error {
 	if err != nil {
 		return err
 	}
+	if s := r.Newest(); s != nil && s.Number == cmd.Generation && !r.Restoring() && c.Format() >= FormatForgotten {
+		if err := c.beginRevert(&r, s.Generation); err != nil {
+			return err
+		}
+		c.adoptNewest(&r)
+		return nil
+	}
 	if err := idle(&r); err != nil {
 		return err
 	}
@@ -195,6 +202,17 @@ func (c *change) revertVolume(cmd RevertVolume) *api.Error {
 			cmd.Generation, r.App)
 	}
 	g := r.Older[i]
+	if err := c.beginRevert(&r, g); err != nil {
+		return err
+	}
+	r.Older = slices.Delete(r.Older, i, i+1)
+	c.endHistory(&r)
+	c.use(&r, g, fmt.Sprintf("its volume went back to generation %d", g.Number))
+	return nil
+}
+
+// beginRevert records the event of a revert, unless the node of its generation cannot run the service.
+func (c *change) beginRevert(r *api.VolumeRecord, g api.Generation) *api.Error {
 	if n, ok := c.Node(g.Node); !ok || !n.Eligible() {
 		return api.Errorf(api.CodeConflict,
 			"generation %d of %s is on node %s, which takes no processes now; nothing was changed; see: slipway nodes",
@@ -202,9 +220,6 @@ func (c *change) revertVolume(cmd RevertVolume) *api.Error {
 	}
 	c.event("volume.reverted", r.App, r.Name(),
 		fmt.Sprintf("from generation %d to %d, on node %s", r.Current.Number, g.Number, g.NodeName))
-	r.Older = slices.Delete(r.Older, i, i+1)
-	c.endHistory(&r)
-	c.use(&r, g, fmt.Sprintf("its volume went back to generation %d", g.Number))
 	return nil
 }
 

@@ -34,6 +34,10 @@ func (v *View) LossOf(r *api.VolumeRecord) *api.Loss {
 	if v.format < FormatVolumes {
 		l.Next = append(l.Next, "slipway rack upgrade --finish")
 	}
+	if f := v.ForgottenOf(r); f != nil && f.Newest != nil {
+		l.If, l.Next, l.Backup = "", f.Next, f.Cause
+		return l
+	}
 	if usable := v.Usable(r); len(usable) > 0 {
 		l.Next = []string{fmt.Sprintf("slipway resources failover %s --force -a %s", r.Name(), r.App)}
 		l.Backup = fmt.Sprintf("node %s has a standby", usable[0].NodeName)

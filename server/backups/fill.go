@@ -53,6 +53,8 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
 		if b := backupOf(r.cfg.Store.View(), record); b != nil && b.Status != api.BackupRunning {
 			r.stopStale(ctx, b) // the source that a cache copies from
 		}
+	} else if err := r.keepsNewest(record); err != nil {
+		end.Failure = err.Error()
 	} else if record.Restore.Upgrade != nil {
 		var err error
 		if end.Notes, err = r.upgrade(ctx, record); err != nil {
@@ -62,6 +64,9 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
 		end.Failure = err.Error()
 	}
 	for ctx.Err() == nil {
+		if err := r.keepsNewest(record); err != nil && end.Failure == "" {
+			end.Failure = err.Error()
+		}
 		if _, err := r.propose(ctx, end); err == nil { // a refusal means that it has ended already
 			return
 		}
@@ -70,6 +75,20 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
 		case <-time.After(putAgain):
 		}
 	}
+}
+
+// keepsNewest returns why a restore must not replace the data: a standby has newer ones than the servers knew, or it
+// was found out since the restore began that some copy may have. begun is the record of that time.
+func (r *Runner) keepsNewest(begun *api.VolumeRecord) error {
+	v := r.cfg.Store.View()
+	now, ok := v.Volume(begun.App, begun.ID)
+	if !ok {
+		return nil
+	}
+	if f := v.ForgottenOf(now); f != nil && f.Newest == nil && v.ForgottenOf(begun) == nil {
+		return api.Errorf(api.CodeConflict, "%s; see: slipway status -a %s", f.Cause, now.App)
+	}
+	return v.KeepsNewest(now)
 }
 
 // fill starts a database on the new generation, loads the backup into it, and shuts it down. No name leads to that

@@ -1,7 +1,9 @@
 package backups
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,4 +120,28 @@ func TestAProofFindsRoom(t *testing.T) {
 			t.Errorf("%s: on %q, want %q", name, got, c.want)
 		}
 	}
+}
+
+// TestARestoreKeepsTheNewestData: also if the rack finds out about them while it loads the backup.
+func TestARestoreKeepsTheNewestData(t *testing.T) {
+	r := newRoom(t, 500, 500)
+	r.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
+		"pdb": {State: api.StateRunning, Started: noon, Health: api.HealthHealthy, Addr: "10.88.0.2"},
+	}))
+	record := func() *api.VolumeRecord { return r.View().VolumesOf(r.backup.Service())[0] }
+	check := func(begun *api.VolumeRecord, want string) {
+		t.Helper()
+		runner := &Runner{cfg: Config{Store: fixedStore{view: r.View()}}}
+		if err := runner.keepsNewest(begun); !strings.HasSuffix(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	r.must(state.AddStandby{Database: state.DatabaseOf(record()), Node: "n2", Suffix: "x"})
+	begun := record()
+	check(begun, "<nil>")
+	r.must(state.NoteStandby{Database: state.DatabaseOf(begun), Problem: api.ProblemForgotten})
+	check(begun, "slipway status -a shop")
+	check(record(), "<nil>") // whoever began it was told
+	r.must(state.NoteStandby{Database: state.DatabaseOf(begun), Standby: 2, Problem: api.ProblemNewest})
+	check(record(), "slipway volumes revert db --generation 2 -a shop")
 }

@@ -110,6 +110,10 @@ func (s *Server) findPoint(ctx context.Context, r *pb.PointRequest) (p api.Point
 		return p, into, api.Errorf(api.CodeInvalid, "%s is a %s, and %s is a %s", name, spec.Resource, r.GetResource(),
 			db.record.Resource)
 	}
+	latest := m.At.IsZero() && m.BeforeRelease == ""
+	if err := db.v.KeepsNewest(db.record); err != nil && (latest || spec.Name == db.record.Service) {
+		return p, into, api.Errorf(api.CodeConflict, "%s was not restored: %w", r.GetResource(), err)
+	}
 	if m.BeforeRelease != "" {
 		release, err := findRelease(db.v, db.app, m.BeforeRelease)
 		if err != nil {
@@ -119,6 +123,9 @@ func (s *Server) findPoint(ctx context.Context, r *pb.PointRequest) (p api.Point
 	}
 	if p, err = s.cfg.Archives.Find(ctx, db.record, m); err != nil {
 		return p, into, db.explain("cannot be restored", err)
+	}
+	if f := db.v.ForgottenOf(db.record); f != nil && latest {
+		p.Short = f.Cause + "; its archive may lack the last commits, so start the nodes that are away, and see slipway status"
 	}
 	return p, api.ServiceKey{App: db.app.Name, Service: spec.Name}, nil
 }

@@ -81,10 +81,31 @@ func (s *Server) changeVolume(
 	if err := needGenerations(v); err != nil {
 		return nil, err
 	}
+	if err := keepsNewest(v, r, cmd); err != nil {
+		return nil, err
+	}
 	if _, err := s.propose(ctx, req, "volume", cmd); err != nil {
 		return nil, err
 	}
 	return findVolume(s.cfg.Store.View(), a.Name, api.VolumeID(r.GetVolume()))
+}
+
+// keepsNewest refuses to give a database other data while a standby has newer ones, except by a revert to these.
+func keepsNewest(v *state.View, r *pb.VolumeRequest, cmd state.Command) error {
+	record, ok := v.Volume(api.AppName(r.GetApp()), api.VolumeID(r.GetVolume()))
+	if !ok || record.Newest() == nil {
+		return nil
+	}
+	switch cmd := cmd.(type) {
+	case state.RevertVolume:
+		if cmd.Generation == record.Newest().Number && v.Format() >= state.FormatForgotten {
+			return nil
+		}
+	case state.GiveUpVolume, state.ForceFailover:
+	default:
+		return nil
+	}
+	return v.KeepsNewest(record)
 }
 
 // lossOf returns why no copy of a service can use its data; nil if one can.

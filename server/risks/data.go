@@ -28,7 +28,7 @@ func DataOf(v *state.View, bucket map[api.VolumeID]time.Time) (all []Data) {
 			if a.Deleting || len(r.Current.Used) == 0 {
 				continue
 			}
-			d := Data{Record: r, Safe: v.NoFailover(r) == "", Bucket: bucket[r.ID]}
+			d := Data{Record: r, Safe: v.WhyUnsafe(r) == "", Bucket: bucket[r.ID]}
 			_, runs := v.Serving(r)
 			if spec, ok := v.SpecFor(r.Key()); ok && runs && spec.HistoryDays() > 0 && !r.Archive.Latest().IsZero() {
 				d.Streams = r.Archive.Stalled == nil && r.Archive.Latest().After(r.Archive.Replaced)

@@ -66,8 +66,9 @@ func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer
 
 // functions has what role.sh calls for each kind of order.
 var functions = map[standbys.Kind]string{
-	standbys.Reach: `pg_isready -q -t 3 -h "$primary"`,
-	standbys.Lead:  "lead", standbys.Follow: "follow", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
+	standbys.Reach:  `pg_isready -q -t 3 -h "$primary"`,
+	standbys.Lead:   "lead && timeline",
+	standbys.Follow: "follow", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
 }
 
 // run carries out an order with a script.
@@ -77,9 +78,14 @@ func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, 
 	number, garbled := strconv.ParseUint(strings.TrimSpace(out.String()), 10, 64)
 	switch exit, ok := errors.AsType[*remote.ExitError](err); {
 	case ok && exit.Code == exitNewer:
-		return standbys.Answer{Newer: number}, errors.New("it has newer roles")
-	case ok:
-		a.WasPrimary = exit.Code == api.ExitWasPrimary
+		_, _ = fmt.Sscan(out.String(), &a.Newer, &a.Timeline) // what is missing is not known
+		return a, errors.New("it has newer roles")
+	case ok && exit.Code == exitWasStandby:
+		return standbys.Answer{WasStandby: true, Timeline: number}, errors.New(api.ProblemForgotten)
+	case ok && exit.Code == api.ExitWasPrimary:
+		return standbys.Answer{WasPrimary: true, Timeline: number}, err
+	case err == nil && o.Kind == standbys.Lead:
+		return standbys.Answer{Timeline: number}, nil
 	}
 	if err != nil || o.Kind != standbys.Fence {
 		return a, err

@@ -20,8 +20,11 @@ var (
 	standbyScript string
 )
 
-// exitNewer is the exit code of an order whose copy has a newer revision. The script writes that.
-const exitNewer = 67
+// The exit codes of an order, beside api.ExitWasPrimary.
+const (
+	exitNewer      = 67 // its copy has a newer revision; the script writes that, and its timeline
+	exitWasStandby = 68 // it is for a primary that has become a standby; the script writes its timeline
+)
 
 // Command returns the command of a standby, from that of its primary.
 func Command(status api.StandbyStatus, server []string) []string {

@@ -5,12 +5,17 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 )
 
 // standbys finds the databases that have fewer copies in step than they should, or that cannot fail over. It runs after
 // volumes, whose trouble says what to do about a lost primary.
 func (s *search) standbys(a *api.App) {
 	for r := range s.v.Replicated(a.Name) {
+		if f := s.v.ForgottenOf(r); f != nil {
+			s.forgottenRoles(r, f)
+			continue
+		}
 		info := s.v.CopiesOf(r)
 		if info == nil || info.Wanted < 2 || len(r.Current.Used) == 0 {
 			continue
@@ -34,6 +39,31 @@ func (s *search) standbys(a *api.App) {
 			s.add(t)
 		}
 	}
+}
+
+// forgottenRoles adds the trouble of a database whose last switch the servers have forgotten.
+func (s *search) forgottenRoles(r *api.VolumeRecord, f *state.Forgotten) {
+	t := api.Trouble{
+		Kind: api.TroubleStandby, App: r.App, Object: r.Name(), State: "forgotten", Urgent: true,
+		Summary: "the servers have the roles of " + r.Name() + " wrong", Evidence: []string{f.Cause}, Next: f.Next,
+		Advice: "Do not restore the database: its archive lacks the last commits. The revert keeps the other copies for a day.",
+	}
+	if f.Newest == nil {
+		t.Advice = "Start the nodes that are away. If the newest primary is gone for good, the restore says what you would lose."
+		t.Next = []string{"slipway nodes", command(r.App, "resources", "restore", r.Name(), "--latest")}
+	}
+	for _, g := range r.All() {
+		isCopy := g.Number == r.Current.Number || r.Standby(g.Number) != nil
+		if n, ok := s.v.Node(g.Node); ok && isCopy && isAway(n) {
+			t.Evidence = append(t.Evidence, fmt.Sprintf("node %s is away, and may have newer data: start it first", n.Name))
+		}
+	}
+	if _, serves := s.v.Serving(r); serves && f.Newest != nil {
+		t.Evidence = append(t.Evidence,
+			fmt.Sprintf("clients reach node %s, which has older data: the revert leaves out what they write there", r.Current.NodeName))
+	}
+	s.add(t)
+	s.explain(r, s.found[len(s.found)-1].Key)
 }
 
 // lostCopy returns the key of the trouble of a node that is away with a copy of a database; "" if there is none.

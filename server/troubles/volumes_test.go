@@ -65,3 +65,16 @@ func TestDataThatTheirNodeDoesNotFind(t *testing.T) {
 	r.do("run 30s") // the next copy finds them
 	r.want()
 }
+
+func TestRolesThatTheServersHaveForgotten(t *testing.T) {
+	r := withData(t)
+	database := func() state.Database {
+		return state.DatabaseOf(r.State.View().VolumesOf(api.ServiceKey{App: "shop", Service: "resource-db"})[0])
+	}
+	r.apply(state.AddStandby{Database: database(), Node: "n2", Suffix: "x"})
+	r.apply(state.NoteStandby{Database: database(), Problem: api.ProblemForgotten})
+	r.next("standby/shop/db", "slipway nodes", "slipway resources restore db --latest -a shop")
+	r.apply(state.NoteStandby{Database: database(), Standby: 2, Problem: api.ProblemNewest})
+	r.says(r.want("standby/shop/db forgotten")[0], "node n2 has the newest data", "clients reach node n1")
+	r.next("standby/shop/db", "slipway volumes revert db --generation 2 -a shop")
+}

@@ -100,7 +100,11 @@ func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 		add(v.Current, "current")
 	}
 	for _, standby := range v.Standbys {
-		add(standby.Generation, "standby, "+string(standby.Status))
+		if standby.Problem == api.ProblemNewest {
+			add(standby.Generation, "has the newest data")
+		} else {
+			add(standby.Generation, "standby, "+string(standby.Status))
+		}
 	}
 	for _, g := range v.Older {
 		if g.Unfinished {
@@ -185,6 +189,9 @@ func revertTo(v *api.VolumeStatus, number int32) *api.Generation {
 	if number == 0 {
 		return v.WayBack()
 	}
+	if s := v.Newest(); s != nil && s.Number == number {
+		return &s.Generation
+	}
 	if i := slices.IndexFunc(v.Older, func(g api.Generation) bool { return !g.Unfinished && g.Number == number }); i >= 0 {
 		return &v.Older[i]
 	}
@@ -203,6 +210,9 @@ func noWayBack(v *api.VolumeStatus, number int32) error {
 
 // contentOf says from when the data of a generation are that is not in use.
 func contentOf(g *api.Generation) string {
+	if g.Until.IsZero() { // that of a standby
+		return "with the commits of its newest primary"
+	}
 	return "without what was written since " + api.FormatMoment(g.Left().Truncate(time.Second))
 }
 

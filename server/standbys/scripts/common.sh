@@ -21,3 +21,21 @@ install_role() {
 	grep -qx "$line" "$data/postgresql.conf" || { cat "$data/postgresql.conf" && printf '\n%s\n' "$line"; } |
 		put "$data/postgresql.conf" || exit 1
 }
+
+# timeline writes the newest timeline of the data. Each promotion raises it.
+timeline() {
+	last=$(ls "$data/pg_wal" | sed -n 's/\.history$//p' | tail -n 1)
+	echo $((0x${last:-1}))
+}
+
+# refuse_primary ends with 66 if the data are those of a primary. It writes their timeline if the rack gave them that role.
+refuse_primary() {
+	test -e "$data/standby.signal" && return
+	which=
+	if grep -qsE "^synchronous_standby_names = '(ANY .*)?'$" "$roles/$(ls "$roles" 2>/dev/null | tail -n 1)"; then
+		which=" of timeline $(timeline)"
+		timeline
+	fi
+	echo "error: these data are those of a primary$which, which the servers have forgotten; see: slipway status" >&2
+	exit 66
+}

@@ -12,7 +12,7 @@ newest() { revisions | tail -n 1; }
 refuse_older() {
 	test -e "$data/slipway-standby.conf" || return 0
 	has=$(newest)
-	test "${has:-0}" -le "$revision" || { echo "$has"; exit 67; }
+	test "${has:-0}" -le "$revision" || { echo "$has $(timeline)"; exit 67; }
 }
 
 # take gives the running server the settings of $revision. ALTER SYSTEM would win over them.
@@ -43,11 +43,11 @@ await() {
 	echo "$found"
 }
 
+# lead ends with 68 if this copy has become a standby, which the servers have forgotten.
 lead() {
 	if test -e "$data/standby.signal"; then
 		has=$(newest)
-		test "${has:-0}" -le "$revision" ||
-			fail 'this copy has become a standby, which the servers have forgotten; see docs/standbys.md'
+		test "${has:-0}" -le "$revision" || { timeline; exit 68; }
 		take
 		# Who has connected to read must not find a primary.
 		test "$(sql -c "$others" -c 'SELECT NOT pg_is_in_recovery() OR pg_promote(false)' | tail -n 1)" = t ||
@@ -61,10 +61,7 @@ lead() {
 }
 
 follow() {
-	test -e "$data/standby.signal" || {
-		echo 'these data are those of a primary, which the servers have forgotten; see docs/standbys.md' >&2
-		exit 66
-	}
+	refuse_primary
 	take
 }
 

@@ -43,9 +43,6 @@ join() {
 }
 
 case $status in cloning | rewinding) join ;; esac
-test -e "$data/standby.signal" || {
-	echo 'error: these data are those of a primary, which the servers have forgotten; see docs/standbys.md' >&2
-	exit 66
-}
+refuse_primary >/dev/null
 trap - INT TERM
 exec docker-entrypoint.sh "$@"

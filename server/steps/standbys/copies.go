@@ -28,7 +28,7 @@ func (p *pass) start() state.Command {
 	_, serves := p.v.Serving(p.r)
 	for i := range p.r.Standbys {
 		s := &p.r.Standbys[i]
-		if p.wanted == 0 || s.Joining() && !serves || p.v.InUse(p.r, s.Generation) {
+		if p.wanted == 0 || s.Joining() && !serves || p.v.InUse(p.r, s.Generation) || s.Problem == api.ProblemNewest {
 			continue
 		}
 		if q, _ := p.v.StandbyProcess(s); q != nil && state.Crashed(q) && s.Failures > 0 && q.Release == p.release &&
@@ -183,6 +183,9 @@ func (p *pass) worth(s *api.Standby) int {
 func (p *pass) drop() state.Command {
 	s := p.surplus()
 	if _, serves := p.v.Serving(p.r); s == nil || !serves || !p.fresh() {
+		return nil
+	}
+	if s.Problem == api.ProblemNewest && p.knowsNewer() {
 		return nil
 	}
 	reason := cmp.Or(p.unfit(s), "the database has enough copies")

@@ -50,7 +50,10 @@ type Answer struct {
 	Problem string
 	Newer   uint64
 	// WasPrimary means that it has failed because a standby has the data of a primary; see api.ExitWasPrimary.
-	WasPrimary bool
+	// WasStandby means that the primary has become a standby.
+	WasPrimary, WasStandby bool
+	// Timeline is that of the copy, for Lead, and with Newer or WasPrimary. It is 0 if somebody has promoted it by hand.
+	Timeline uint64
 	// Position is up to where the copy has the WAL on its disk. For Poll, it is read after the rest.
 	Position Position
 	// Obeys means that the primary has the settings of the order. Senders are its standbys that are connected.

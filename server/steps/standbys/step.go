@@ -56,11 +56,11 @@ func (w *Watch) Step(v *state.View, r *api.VolumeRecord, in steps.Input) Decisio
 	}
 	w.begin(v, p.x, in.Now)
 	rules := []func() state.Command{
-		p.doubt, p.failOver, p.confirm, p.leave, p.enter, p.giveUpMove, p.start, p.rest, p.repair, p.drop, p.add, p.renew,
-		p.plan, p.note,
+		p.recall, p.doubt, p.failOver, p.confirm, p.leave, p.enter, p.giveUpMove, p.start, p.rest, p.repair, p.drop, p.add,
+		p.renew, p.plan, p.note,
 	}
 	if r.Switching() {
-		rules = []func() state.Command{p.doubt, p.promote, p.abort, p.giveUpMove, p.start}
+		rules = []func() state.Command{p.recall, p.doubt, p.promote, p.abort, p.giveUpMove, p.start}
 	}
 	for _, rule := range rules {
 		if p.Command = rule(); p.Command != nil {
@@ -162,7 +162,7 @@ func (p *pass) doubt() state.Command {
 		return state.DoubtStandbys{Database: p.db, Reason: "somebody has changed synchronous_standby_names of the primary"}
 	}
 	// The servers were restored to an earlier state. That does no harm if the primary is still the same, as it shows by
-	// taking its role. One that has become a standby refuses, and must go on refusing.
+	// taking its role. One that has become a standby refuses, and must go on refusing. So must the standbys of a newer one.
 	newest := uint64(0)
 	_, led := p.done(p.x.Primary, Lead, p.x.Revision)
 	for k, c := range p.calls {
@@ -170,7 +170,7 @@ func (p *pass) doubt() state.Command {
 			newest = max(newest, c.answer.Newer)
 		}
 	}
-	if newest > p.x.Revision {
+	if newest > p.x.Revision && !p.superseded() {
 		return state.DoubtStandbys{Database: p.db, Above: newest, Reason: "a copy has roles that the servers have forgotten"}
 	}
 	return nil
@@ -178,13 +178,17 @@ func (p *pass) doubt() state.Command {
 
 // note records what keeps a copy from its role.
 func (p *pass) note() state.Command {
-	if c, ok := p.last(p.x.Primary, Lead, p.x.Revision); ok && (c.answer.Problem == "") != (p.x.Problem == "") {
-		return state.NoteStandby{Database: p.db, Problem: c.answer.Problem}
+	led, ok := p.last(p.x.Primary, Lead, p.x.Revision)
+	if ok && (led.answer.Problem == "") != (p.x.Problem == "") && !p.replaced() {
+		return state.NoteStandby{Database: p.db, Problem: led.answer.Problem}
 	}
 	if !p.fresh() {
 		return nil
 	}
 	for _, s := range p.r.Standbys {
+		if s.Problem == api.ProblemNewest {
+			continue
+		}
 		problem, at := "", p.progressOf(s.Number, p.in.Now)
 		for _, kind := range []Kind{Join, Follow} {
 			if c, ok := p.last(s.Process, kind, p.x.Revision); ok && c.answer.Problem != "" {

@@ -29,7 +29,7 @@ func (p *pass) failOver() state.Command {
 		p.reached = p.in.Now // it is not meant to run
 		return nil
 	}
-	if p.v.NoFailover(p.r) != "" {
+	if p.v.WhyUnsafe(p.r) != "" {
 		return nil
 	}
 	if reason := p.gone(); reason != "" {
@@ -77,7 +77,7 @@ func (p *pass) gone() string {
 // plan begins a planned switch if the primary must go, and a standby is ready for it.
 func (p *pass) plan() state.Command {
 	primary, serves := p.v.Serving(p.r)
-	if !serves || p.wanted == 0 || p.v.NoFailover(p.r) != "" || !p.fresh() || p.x.Confirmed != p.x.Revision {
+	if !serves || p.wanted == 0 || p.v.WhyUnsafe(p.r) != "" || !p.fresh() || p.x.Confirmed != p.x.Revision {
 		return nil
 	}
 	reason := p.outdated(primary)
@@ -182,7 +182,7 @@ func (p *pass) promote() state.Command {
 			cmd.Standby, furthest, best = s.Number, c.answer.Position, merit
 		}
 	}
-	if cmd.Standby == 0 || !forced && !p.x.Safe {
+	if cmd.Standby == 0 || !forced && !p.x.Safe || p.knowsNewer() {
 		return nil
 	}
 	return cmd
@@ -206,7 +206,7 @@ func (p *pass) abort() state.Command {
 	if p.v.LossOf(p.r) != nil && !s.Forced {
 		return nil
 	}
-	reason := p.v.NoFailover(p.r)
+	reason := p.v.WhyUnsafe(p.r)
 	if reason == "" || s.Forced {
 		limit := switchMax
 		if s.Forced {

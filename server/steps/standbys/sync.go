@@ -2,7 +2,6 @@ package standbys
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -37,15 +36,6 @@ func (p *pass) paused(s *api.Standby) bool {
 	return p.sends(s.Number) && p.in.Now.Sub(p.progressOf(s.Number, p.in.Now).replayedAt) > pausedMax
 }
 
-// wasPrimary reports whether a standby has the data of a primary. They may be the newest, so no other copy may go on
-// without it.
-func (p *pass) wasPrimary(s *api.Standby) bool {
-	q, _ := p.v.StandbyProcess(s)
-	c := p.calls[callKey{s.Process, Follow}]
-	return c != nil && c.answer.WasPrimary ||
-		q != nil && !q.Live() && q.Observed.ExitCode == api.ExitWasPrimary || strings.Contains(s.Problem, "of a primary")
-}
-
 // deaf reports whether a standby has taken no connections for long, while another could stand in. It would hold up a
 // failover.
 func (p *pass) deaf(s *api.Standby) bool {
@@ -60,6 +50,10 @@ func (p *pass) deaf(s *api.Standby) bool {
 // confirm ends a change of roles, when each standby for which the primary waits has all that came before.
 func (p *pass) confirm() state.Command {
 	if p.x.Confirmed == p.x.Revision || p.marked != p.x.Revision || !p.fresh() {
+		return nil
+	}
+	primary, _ := p.lead()
+	if primary.Held && (p.knowsNewer() || p.x.Problem == api.ProblemForgotten) { // clients would find old data
 		return nil
 	}
 	for _, number := range p.sync() {

@@ -12,6 +12,8 @@ import (
 // Watch is what the leader knows about a database beside the state. The zero value knows nothing.
 type Watch struct {
 	calls map[callKey]*call
+	// timelines has what processes have answered as Answer.Timeline.
+	timelines map[api.ProcessID]timeline
 	// primary is the process that the rest is about. reached is when it last answered a poll, or else when the leader
 	// began to wait for that.
 	primary api.ProcessID
@@ -23,6 +25,12 @@ type Watch struct {
 	// standbys than those of the revision, or on none.
 	mark   Position
 	marked uint64
+}
+
+// timeline is that of a copy. followed means that it is a standby, so another copy has led on it.
+type timeline struct {
+	number   uint64
+	followed bool
 }
 
 type callKey struct {
@@ -59,6 +67,9 @@ func (w *Watch) Answered(o Order, a Answer, now time.Time) {
 		return // the process has ended
 	}
 	c.answered, c.answer = now, a
+	if a.Timeline != 0 && a.Timeline >= w.timelines[o.Process.ID].number {
+		w.timelines[o.Process.ID] = timeline{a.Timeline, o.Kind != Lead && !a.WasPrimary}
+	}
 	if o.Kind == Reach && a.Problem != "" { // it is the network, not its data
 		w.progressOf(o.Standby, now).moved = now
 	}
@@ -110,17 +121,18 @@ func (p *progress) note(s Sender, primary Position, now time.Time) {
 
 // begin forgets what is about processes that have ended, or about another primary.
 func (w *Watch) begin(v *state.View, x *api.Replication, now time.Time) {
-	if w.calls == nil || w.primary != x.Primary {
-		calls := w.calls
-		if calls == nil {
-			calls = map[callKey]*call{}
-		}
-		*w = Watch{calls: calls, primary: x.Primary, reached: now, progress: map[int32]*progress{}}
+	if w.calls == nil {
+		*w = Watch{calls: map[callKey]*call{}, timelines: map[api.ProcessID]timeline{}}
 	}
-	maps.DeleteFunc(w.calls, func(k callKey, _ *call) bool {
-		p, ok := v.Process(k.process)
+	if w.progress == nil || w.primary != x.Primary {
+		*w = Watch{calls: w.calls, timelines: w.timelines, primary: x.Primary, reached: now, progress: map[int32]*progress{}}
+	}
+	ended := func(id api.ProcessID) bool {
+		p, ok := v.Process(id)
 		return !ok || !p.Live()
-	})
+	}
+	maps.DeleteFunc(w.calls, func(k callKey, _ *call) bool { return ended(k.process) })
+	maps.DeleteFunc(w.timelines, func(id api.ProcessID, _ timeline) bool { return ended(id) })
 }
 
 // last returns the last answer of a process to a kind of order, if that order was for a revision.

@@ -1,0 +1,89 @@
+package standbys
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// Servers that were restored to a time before a switch have the roles wrong. Of the copies that have been the primary,
+// the one with the highest timeline has the newest data.
+
+// lastTimeline finds the timeline in the log of a standby that has ended with api.ExitWasPrimary.
+var lastTimeline = regexp.MustCompile(`those of a primary of timeline (\d+)`)
+
+// timelineOf returns the timeline of a standby that the rack had made the primary; 0 if it is not known to be one.
+func (p *pass) timelineOf(s *api.Standby) uint64 {
+	q, _ := p.v.StandbyProcess(s)
+	if t, told := p.timelines[s.Process]; told && !t.followed {
+		return t.number
+	}
+	if q == nil || q.Live() || q.Observed.ExitCode != api.ExitWasPrimary {
+		return 0
+	}
+	for _, line := range q.Observed.Lines.All() {
+		if found := lastTimeline.FindStringSubmatch(line); found != nil {
+			number, _ := strconv.ParseUint(found[1], 10, 32) // the script writes 32 bits
+			return number
+		}
+	}
+	return 0
+}
+
+// overtaken reports whether a copy is known to have a higher timeline than own, which is 0 if it is not known itself.
+func (p *pass) overtaken(own uint64) bool {
+	highest := p.timelines[p.x.Primary].number
+	for i := range p.r.Standbys {
+		s := &p.r.Standbys[i]
+		highest = max(highest, p.timelineOf(s), p.timelines[s.Process].number)
+	}
+	return own != 0 && own < highest
+}
+
+// superseded reports whether a standby has a higher timeline than the primary.
+func (p *pass) superseded() bool { return p.overtaken(p.timelines[p.x.Primary].number) }
+
+// wasPrimary reports whether a standby has the data of a primary. They may be the newest, so no other copy may go on
+// without it.
+func (p *pass) wasPrimary(s *api.Standby) bool {
+	if p.overtaken(p.timelineOf(s)) {
+		return false
+	}
+	q, _ := p.v.StandbyProcess(s)
+	c := p.calls[callKey{s.Process, Follow}]
+	return s.Problem == api.ProblemNewest || c != nil && c.answer.WasPrimary ||
+		q != nil && !q.Live() && q.Observed.ExitCode == api.ExitWasPrimary || strings.Contains(s.Problem, "of a primary")
+}
+
+// knowsNewer reports whether the state names a standby with newer data than the primary.
+func (p *pass) knowsNewer() bool { return p.v.KeepsNewest(p.r) != nil }
+
+// recall records which standby has the newest data, and that the primary may have been replaced.
+func (p *pass) recall() state.Command {
+	noted := p.r.Newest()
+	if noted != nil && p.overtaken(p.timelineOf(noted)) {
+		return state.NoteStandby{Database: p.db, Standby: noted.Number}
+	}
+	for i := range p.r.Standbys {
+		if s := &p.r.Standbys[i]; noted == nil && p.timelineOf(s) != 0 && !p.overtaken(p.timelineOf(s)) {
+			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: api.ProblemNewest}
+		}
+	}
+	if p.x.Problem != api.ProblemForgotten && p.replaced() {
+		return state.NoteStandby{Database: p.db, Problem: api.ProblemForgotten}
+	}
+	return nil
+}
+
+// replaced reports whether the primary has become a standby, is superseded, or is gone while a standby has newer roles.
+func (p *pass) replaced() bool {
+	for k, c := range p.calls {
+		if c.revision == p.x.Revision && (c.answer.WasStandby || k.kind == Fence && c.answer.Newer > p.x.Revision) {
+			return true
+		}
+	}
+	return p.superseded()
+}
