@@ -73,7 +73,11 @@ func TestAFailoverThatTheServersHaveForgotten(t *testing.T) {
 	restore := r.backUpRack()
 	s.powerPrimary()
 	newest := r.whole(3).Current
-	restore(func() { r.writes(s.standbys...) })
+	restore(func() {
+		r.check(s.primary.PowerOff())
+		r.writes(s.standbys...)
+	})
+	r.check(s.primary.PowerOn())
 	r.goesOnWithTheNewest(newest.Number)
 }
 

@@ -117,7 +117,7 @@ func (r *rack) record() (api.VolumeStatus, error) {
 	ctx, cancel := context.WithTimeout(r.T.Context(), 2*time.Second)
 	defer cancel()
 	all, err := r.VolumeRecords(ctx, app)
-	if i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.Resource != "" }); i >= 0 {
+	if i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.Name() == "database" }); i >= 0 {
 		return all[i], nil
 	}
 	return api.VolumeStatus{}, cmp.Or(err, os.ErrNotExist)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -66,34 +65,36 @@ func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer
 
 // functions has what role.sh calls for each kind of order.
 var functions = map[standbys.Kind]string{
-	standbys.Reach:  `pg_isready -q -t 3 -h "$primary"`,
-	standbys.Lead:   "lead && timeline",
-	standbys.Follow: "follow", standbys.Fence: "fence", standbys.Checkpoint: "sql -c CHECKPOINT",
+	standbys.Reach:      `pg_isready -q -t 3 -h "$primary"`,
+	standbys.Lead:       "lead && timeline",
+	standbys.Follow:     "follow && timeline",
+	standbys.Fence:      "fence && timeline",
+	standbys.Checkpoint: "sql -c CHECKPOINT",
 }
 
-// run carries out an order with a script.
+// run carries out an order with a script. What that writes ends with the timeline of the copy, if it is known.
 func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, err error) {
 	var out bytes.Buffer
 	err = remote.Shell(ctx, c.cfg.Agents, o.Process, script(functions[o.Kind], o), nil, &out)
-	number, garbled := strconv.ParseUint(strings.TrimSpace(out.String()), 10, 64)
+	numbers := []any{&a.Timeline}
 	switch exit, ok := errors.AsType[*remote.ExitError](err); {
+	case err == nil && o.Kind == standbys.Fence:
+		if _, err := fmt.Fscan(&out, &a.Position, &a.Timeline); err != nil {
+			return standbys.Answer{}, fmt.Errorf("read the position of the standby: %w", err)
+		}
+		return a, nil
+	case err == nil:
 	case ok && exit.Code == exitNewer:
-		_, _ = fmt.Sscan(out.String(), &a.Newer, &a.Timeline) // what is missing is not known
-		return a, errors.New("it has newer roles")
+		numbers, err = []any{&a.Newer, &a.Timeline}, errors.New("it has newer roles")
 	case ok && exit.Code == exitWasStandby:
-		return standbys.Answer{WasStandby: true, Timeline: number}, errors.New(api.ProblemForgotten)
+		a.WasStandby, err = true, errors.New(api.ProblemForgotten)
 	case ok && exit.Code == api.ExitWasPrimary:
-		return standbys.Answer{WasPrimary: true, Timeline: number}, err
-	case err == nil && o.Kind == standbys.Lead:
-		return standbys.Answer{Timeline: number}, nil
-	}
-	if err != nil || o.Kind != standbys.Fence {
+		a.WasPrimary = true
+	default:
 		return a, err
 	}
-	if garbled != nil {
-		return a, fmt.Errorf("read the position of the standby: %w", garbled)
-	}
-	return standbys.Answer{Position: standbys.Position(number)}, nil
+	_, _ = fmt.Fscan(&out, numbers...) // what is missing is not known
+	return a, err
 }
 
 // pollQuery returns a row for each sender, and then one for the primary.

@@ -43,8 +43,8 @@ func script(function string, o standbys.Order) string {
 	if o.Primary != nil {
 		primary = o.Primary.Observed.Addr
 	}
-	return fmt.Sprintf("%s%srevision=%d first=%s primary=%s settings=%s\n%s", commonScript, roleScript, o.Revision, first,
-		quote(primary), quote(settings(o)), function)
+	return fmt.Sprintf("%s%srevision=%d first=%s safe=%t primary=%s settings=%s\n%s", commonScript, roleScript, o.Revision,
+		first, o.Safe, quote(primary), quote(settings(o)), function)
 }
 
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -43,11 +43,12 @@ await() {
 	echo "$found"
 }
 
-# lead ends with 68 if this copy has become a standby, which the servers have forgotten.
+# lead ends with 68 if this copy has become a standby, which the servers have forgotten. Their revision may have caught
+# up with its own. But a database whose standby is to be promoted is never safe.
 lead() {
 	if test -e "$data/standby.signal"; then
 		has=$(newest)
-		test "${has:-0}" -le "$revision" || { timeline; exit 68; }
+		test "${has:-0}" -le "$revision" && test "$safe" = false || { timeline; exit 68; }
 		take
 		# Who has connected to read must not find a primary.
 		test "$(sql -c "$others" -c 'SELECT NOT pg_is_in_recovery() OR pg_promote(false)' | tail -n 1)" = t ||

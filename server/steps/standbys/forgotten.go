@@ -44,14 +44,14 @@ func (p *pass) overtaken(own uint64) bool {
 }
 
 // superseded reports whether a standby has a higher timeline than the primary.
-func (p *pass) superseded() bool { return p.overtaken(p.timelines[p.x.Primary].number) }
+func (p *pass) superseded() bool {
+	t := p.timelines[p.x.Primary]
+	return !t.followed && p.overtaken(t.number) // what it has said as a standby no longer holds
+}
 
-// wasPrimary reports whether a standby has the data of a primary. They may be the newest, so no other copy may go on
-// without it.
+// wasPrimary reports whether a standby has the data of a primary. It is never cloned anew. No other copy may go on
+// without it, unless it was overtaken.
 func (p *pass) wasPrimary(s *api.Standby) bool {
-	if p.overtaken(p.timelineOf(s)) {
-		return false
-	}
 	q, _ := p.v.StandbyProcess(s)
 	c := p.calls[callKey{s.Process, Follow}]
 	return s.Problem == api.ProblemNewest || c != nil && c.answer.WasPrimary ||

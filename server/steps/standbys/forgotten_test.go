@@ -115,6 +115,7 @@ func TestWhichCopyHasTheNewestData(t *testing.T) {
 		"the last of two primaries is away":       {nil, answers{"p1": demoted, "p2": led(2), "p3": follows(3)}, unknown},
 		"the new primary is away":                 {nil, answers{"p1": demoted, "p3": follows(2)}, unknown},
 		"only a standby knows of the new primary": {nil, answers{"p1": leads(1), "p3": follows(2)}, unknown},
+		"the revisions have caught up":            {nil, answers{"p1": leads(1), "p3": {Timeline: 2}}, unknown},
 		"both primaries are away":                 {lose, answers{"p3": follows(2)}, unknown},
 		"the old primary has taken over again":    {nil, answers{"p1": leads(3), "p2": led(2), "p3": {}}, none},
 		"a standby was promoted by hand":          {nil, answers{"p1": leads(1), "p2": led(0), "p3": {}}, none},
@@ -137,5 +138,17 @@ func TestWhichCopyHasTheNewestData(t *testing.T) {
 				t.Errorf("the newest is %d, want %d: %+v, with %+v", got, c.want, r.record(), r.record().Replication)
 			}
 		})
+	}
+}
+
+// TestAPromotionForgetsNothing: the other standby may tell of the new timeline before the new primary does.
+func TestAPromotionForgetsNothing(t *testing.T) {
+	r := newRestored(t)
+	r.must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
+	r.run(map[api.ProcessID]Answer{"p2": {Timeline: 1, Position: 9}})
+	r.must(state.PromoteStandby{Database: r.database(), Standby: 2, Fenced: []int32{2, 3}})
+	r.run(map[api.ProcessID]Answer{"p3": {Timeline: 2}})
+	if f := r.View().ForgottenOf(r.record()); f != nil {
+		t.Errorf("after a failover, %s", f.Cause)
 	}
 }

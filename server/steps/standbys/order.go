@@ -52,7 +52,7 @@ type Answer struct {
 	// WasPrimary means that it has failed because a standby has the data of a primary; see api.ExitWasPrimary.
 	// WasStandby means that the primary has become a standby.
 	WasPrimary, WasStandby bool
-	// Timeline is that of the copy, for Lead, and with Newer or WasPrimary. It is 0 if somebody has promoted it by hand.
+	// Timeline is that of the copy, for Lead, Follow and Fence. With WasPrimary, it is 0 if it was promoted by hand.
 	Timeline uint64
 	// Position is up to where the copy has the WAL on its disk. For Poll, it is read after the rest.
 	Position Position

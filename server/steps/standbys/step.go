@@ -162,7 +162,7 @@ func (p *pass) doubt() state.Command {
 		return state.DoubtStandbys{Database: p.db, Reason: "somebody has changed synchronous_standby_names of the primary"}
 	}
 	// The servers were restored to an earlier state. That does no harm if the primary is still the same, as it shows by
-	// taking its role. One that has become a standby refuses, and must go on refusing. So must the standbys of a newer one.
+	// taking its role. One that has become a standby refuses, and must go on refusing. So must those of a newer one.
 	newest := uint64(0)
 	_, led := p.done(p.x.Primary, Lead, p.x.Revision)
 	for k, c := range p.calls {

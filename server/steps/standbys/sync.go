@@ -79,7 +79,7 @@ func (p *pass) leave() state.Command {
 		case s.Status != api.StandbySync:
 		case !known:
 			reason = "its node was removed"
-		case p.wasPrimary(&s):
+		case p.wasPrimary(&s) && !p.overtaken(p.timelineOf(&s)):
 		case n.Status == api.NodeDown && poll.sent.After(n.Since):
 			reason = "its node is down"
 		case poll.sent.Sub(p.progressOf(s.Number, p.in.Now).moved) >= stallMax:

@@ -68,7 +68,7 @@ func (w *Watch) Answered(o Order, a Answer, now time.Time) {
 	}
 	c.answered, c.answer = now, a
 	if a.Timeline != 0 && a.Timeline >= w.timelines[o.Process.ID].number {
-		w.timelines[o.Process.ID] = timeline{a.Timeline, o.Kind != Lead && !a.WasPrimary}
+		w.timelines[o.Process.ID] = timeline{a.Timeline, o.Standby != 0 && !a.WasPrimary}
 	}
 	if o.Kind == Reach && a.Problem != "" { // it is the network, not its data
 		w.progressOf(o.Standby, now).moved = now
