@@ -8,8 +8,9 @@ import (
 )
 
 // side is the part of a service that want looks at, while it has copies of two releases on purpose. The zero value is
-// the whole service.
+// the whole service. Other services are always whole.
 type side struct {
+	service api.ServiceName
 	// fresh is the new release, as far as the service is concerned. With old, the side is everything else.
 	fresh api.ReleaseID
 	old   bool
@@ -17,9 +18,9 @@ type side struct {
 	count int
 }
 
-// hides reports whether the copies of a release belong to the other side.
-func (s side) hides(release api.ReleaseID) bool {
-	return s.fresh != "" && (release == s.fresh) == s.old
+// hides reports whether the copies of a service in a release belong to the other side.
+func (s side) hides(service api.ServiceName, release api.ReleaseID) bool {
+	return service == s.service && (release == s.fresh) == s.old
 }
 
 // next returns what should be alive of a service on its way to a release, as want does. While clients move share by
@@ -57,8 +58,9 @@ func (p *pass) both(svc *api.Service, spec *api.ServiceSpec, release api.Release
 		want, _ := p.want(svc, p.canaryFrom)
 		return want
 	}
+	count := steps.CanaryCopies(p.scale(svc, spec), spec.Canary.Shares[step])
 	defer func() { p.side = side{} }()
-	p.side = side{fresh: fresh, count: steps.CanaryCopies(p.scale(svc, spec), spec.Canary.Shares[step])}
+	p.side = side{service: spec.Name, fresh: fresh, count: count}
 	want, done := p.want(svc, release)
 	before, _ := p.v.Spec(p.canaryFrom, svc.Key.Service)
 	n := p.scale(svc, before)
@@ -70,7 +72,7 @@ func (p *pass) both(svc *api.Service, spec *api.ServiceSpec, release api.Release
 	default: // an old copy that made room must not take it again before the new ones are ready
 		n = min(n, max(n-missing, oldWanted(svc, fresh)))
 	}
-	p.side = side{fresh: fresh, old: true, count: n}
+	p.side = side{service: spec.Name, fresh: fresh, old: true, count: n}
 	old, _ := p.want(svc, p.canaryFrom)
 	// A side that waits for something returns all that is wanted now, also of the other side.
 	want = slices.DeleteFunc(slices.Clone(want), func(w api.Want) bool { return w.Release != fresh })

@@ -50,7 +50,7 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 	t.readyOf = map[api.ReleaseID]int{}
 	spec, _ := p.v.Spec(release, svc.Key.Service)
 	for q := range p.v.LiveOf(svc.Key) {
-		if q.Kind != api.KindService || p.side.hides(q.Release) {
+		if q.Kind != api.KindService || p.side.hides(q.Service, q.Release) {
 			continue
 		}
 		if q.Ready {
@@ -83,7 +83,7 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 		}
 	}
 	for _, w := range svc.Want {
-		if w.Release != release && !p.side.hides(w.Release) {
+		if w.Release != release && !p.side.hides(svc.Key.Service, w.Release) {
 			t.others = append(t.others, w)
 		}
 	}
@@ -113,7 +113,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		return p.retire(svc, release), len(svc.Want) == 0
 	}
 	n := p.scale(svc, spec)
-	if p.side.fresh != "" {
+	if p.side.service == svc.Key.Service {
 		n = p.side.count
 	}
 	of := p.sourceRelease(svc.Key.Service, release)
