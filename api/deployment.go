@@ -13,7 +13,7 @@ const (
 	DeployRollingBack DeploymentStatus = "rolling-back"
 	// DeploySucceeded has a verified receipt.
 	DeploySucceeded DeploymentStatus = "succeeded"
-	// DeployFailed ended with the old release active again.
+	// DeployFailed ended with the old release active again; but see Deployment.Stranded.
 	DeployFailed DeploymentStatus = "failed"
 	// DeployCancelled is like DeployFailed, but a user requested it.
 	DeployCancelled DeploymentStatus = "cancelled"
@@ -54,6 +54,10 @@ type Deployment struct {
 	Canaries *CanarySteps `json:"canaries,omitempty" since:"6"`
 	// Rehearsal runs the hooks on copies of the databases first; nil for none.
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty" since:"12"`
+	// BackingUp means that it starts nothing yet: it waits for backups of the volumes that another image is to get.
+	BackingUp bool `json:"backing_up,omitzero" since:"13"`
+	// Stranded means that the previous release did not start again on such volumes. Cause says how to restore them.
+	Stranded bool `json:"stranded,omitzero" since:"13"`
 }
 
 // Failure is the evidence for a failed deployment, taken from the process that made it fail.

@@ -38,6 +38,10 @@ type VolumeBackup struct {
 	Before  BackupID   `json:"before,omitempty"`
 	Keep    int        `json:"keep,omitempty"`
 	Expires time.Time  `json:"expires,omitzero"`
+	// Deployment is the deployment that it precedes; "" for none. Down means that the active release was not ready on the
+	// volumes when such a backup began.
+	Deployment DeploymentID `json:"deployment,omitzero" since:"13"`
+	Down       bool         `json:"down,omitzero" since:"13"`
 }
 
 // Locate returns where a backup has a path of the processes: the name of a volume, and the path in it.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/runtime"
 	"slipway/runtime/fake"
 )
 
@@ -48,12 +49,18 @@ func (b behaviour) answer(age time.Duration) string {
 }
 
 // program is the main process of every container, and every command in one. "exit N" ends with code N, "hold FILE"
-// keeps a file for as long as it runs, and "print NAME" prints a variable.
+// keeps a file for as long as it runs, and "print NAME" prints a variable. "migrate N" comes before all that.
 func program(ctx context.Context, p *fake.Process) int {
 	env := map[string]string{}
 	for _, e := range p.Env {
 		name, value, _ := strings.Cut(e, "=")
 		env[name] = value
+	}
+	if at := slices.Index(p.Args, "migrate"); at >= 0 {
+		if err := migrate(p, p.Args[at+1]); err != nil {
+			fmt.Fprintln(p.Stderr, err)
+			return 1
+		}
 	}
 	if at := slices.Index(p.Args, "exit"); at >= 0 {
 		code := 0
@@ -100,6 +107,16 @@ func program(ctx context.Context, p *fake.Process) int {
 			}
 		}
 	}
+}
+
+// migrate brings the volume at /data to a version, which has one digit. It refuses data of a later one.
+func migrate(p *fake.Process, version string) error {
+	at := slices.IndexFunc(p.Mounts, func(m runtime.Mount) bool { return m.Target == "/data" })
+	file := p.Mounts[at].Source + "/schema"
+	if found, _ := os.ReadFile(file); string(found) > version {
+		return fmt.Errorf("the data are of version %s", found)
+	}
+	return os.WriteFile(file, []byte(version), 0o600)
 }
 
 // postgres simulates the client programs of PostgreSQL, as the tools of the type call them.

@@ -178,6 +178,12 @@ func (r *rack) deploy(app api.AppName, manifest string) api.Deployment {
 // deployWith is deploy with options for the build.
 func (r *rack) deployWith(app api.AppName, manifest string, options api.BuildOptions) api.Deployment {
 	r.t.Helper()
+	return r.promote(app, string(r.build(app, manifest, options)))
+}
+
+// build builds a manifest, and returns its release. It creates the app if that does not exist.
+func (r *rack) build(app api.AppName, manifest string, options api.BuildOptions) api.ReleaseID {
+	r.t.Helper()
 	if _, err := r.App(r.ctx, app); api.CodeOf(err) == api.CodeNotFound {
 		r.must(r.CreateApp(r.ctx, app))
 	}
@@ -195,7 +201,7 @@ func (r *rack) deployWith(app api.AppName, manifest string, options api.BuildOpt
 	if err != nil || b.Status != api.BuildComplete {
 		r.t.Fatalf("build %s: %s %s %v", b.ID, b.Status, b.Failure, err)
 	}
-	return r.promote(app, string(b.Release))
+	return b.Release
 }
 
 // promote deploys a release and waits for the end.

@@ -40,6 +40,7 @@ type backupOrigin int
 const (
 	nightlyBackup backupOrigin = iota
 	requestedBackup
+	beforeDeployment // only of volumes
 	beforeRestore
 )
 

@@ -13,7 +13,7 @@ import (
 type CreateDeployment struct {
 	Deployment api.Deployment
 	Active     *api.ReleaseID `json:",omitempty"`
-	// AtOnce moves all clients without a canary, as when a user goes back to an old release.
+	// AtOnce moves all clients without a canary, and waits for no backup, as when a user goes back to an old release.
 	AtOnce bool `json:",omitempty" since:"6"`
 	// Repeats is the release that a rollback goes back to. It is set only for the app of a team.
 	Repeats api.ReleaseID `json:",omitzero" since:"12"`
@@ -94,6 +94,7 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 		d.Canaries = beginCanary(r.Services)
 	}
 	c.beginRehearsal(&d, r)
+	d.BackingUp = c.Format() >= formatWayBack && !cmd.AtOnce && len(c.VolumesAtRisk(&d)) > 0
 	a.Deployment = d.ID
 	c.saveApp(a)
 	c.saveDeployment(d)

@@ -49,6 +49,7 @@ const (
 	formatProofs       = 12 // nodes have a ProofHash
 	FormatProjects     = 13 // a build records where its source is in git
 	FormatForgotten    = 13 // a revert can go to a standby that was the primary, which the servers had forgotten
+	formatWayBack      = 13 // a deployment backs up volumes before another image gets them
 )
 
 // Later returns the commands that were added after the first format, by format.

@@ -12,12 +12,13 @@ import (
 
 // The backups of the volumes of a service are in their record, so they are deleted and undeleted with it.
 type (
-	// BeginVolumeBackup asks for a backup. Before is as in api.Backup.
+	// BeginVolumeBackup asks for a backup. Before is as in api.Backup, and Deployment as in api.VolumeBackup.
 	BeginVolumeBackup struct {
-		App    api.AppName
-		Volume api.VolumeID
-		Backup api.BackupID
-		Before api.BackupID
+		App        api.AppName
+		Volume     api.VolumeID
+		Backup     api.BackupID
+		Before     api.BackupID
+		Deployment api.DeploymentID `json:",omitzero" since:"13"`
 	}
 	// EndVolumeBackup records the result of a backup, and removes old ones above the limit. It also takes one that began
 	// after all that the record knows of: the vault has these when the rack was restored to an earlier state.
@@ -132,6 +133,9 @@ func (c *change) beginVolumeBackup(cmd BeginVolumeBackup) *api.Error {
 		return err
 	}
 	b := api.VolumeBackup{ID: cmd.Backup, Status: api.BackupRunning, Author: c.actor, Created: c.at, Before: cmd.Before}
+	if cmd.Deployment != "" {
+		b.Deployment, b.Down = cmd.Deployment, !c.servesActive(&r)
+	}
 	if r.Backups = slices.Insert(r.Backups, 0, b); c.at.After(r.BackedUp) {
 		r.BackedUp = c.at
 	}
@@ -154,7 +158,7 @@ func (c *change) endVolumeBackup(cmd EndVolumeBackup) *api.Error {
 	case b.Status == api.BackupRunning || len(b.Paths) != len(b.Volumes):
 		return api.Errorf(api.CodeInvalid, "backup %s has no result", b.ID)
 	case open != nil && open.ID == b.ID:
-		b.Set = open.Set
+		b.Set, b.Deployment, b.Down = open.Set, open.Deployment, open.Down
 		*open = b
 	case open == nil && r.Backup(b.ID) == nil && b.Created.After(r.BackedUp):
 		r.Backups, r.BackedUp = slices.Insert(r.Backups, 0, b), b.Created
@@ -178,7 +182,7 @@ func (c *change) endVolumeBackup(cmd EndVolumeBackup) *api.Error {
 
 // forgetOldVolumeBackups removes the backups above the limit of the newest one, by the rules of forgetOldBackups.
 func (c *change) forgetOldVolumeBackups(r *api.VolumeRecord) {
-	newest := r.Backups[0]
+	newest, back := r.Backups[0], c.WayBack(r)
 	var newer [beforeRestore + 1]int // that stay
 	var stay []api.VolumeBackup
 	useless, proved := 0, false
@@ -187,19 +191,14 @@ func (c *change) forgetOldVolumeBackups(r *api.VolumeRecord) {
 			stay = append(stay, b)
 			continue
 		}
-		held := b.ID == newest.Before || c.filesInRestore(b.ID)
+		held := b.ID == newest.Before || c.filesInRestore(b.ID) || back != nil && back.ID == b.ID
 		if !b.Status.Kept() {
 			if useless++; useless <= failuresKept || held {
 				stay = append(stay, b)
 			}
 			continue
 		}
-		from := requestedBackup
-		if b.Before != "" {
-			from = beforeRestore
-		} else if b.Author == "rack" {
-			from = nightlyBackup
-		}
+		from := originOfVolumeBackup(&b)
 		ahead := newer[nightlyBackup]
 		if from != nightlyBackup {
 			ahead += newer[from]
@@ -213,6 +212,18 @@ func (c *change) forgetOldVolumeBackups(r *api.VolumeRecord) {
 		}
 	}
 	r.Backups = stay
+}
+
+func originOfVolumeBackup(b *api.VolumeBackup) backupOrigin {
+	switch {
+	case b.Before != "":
+		return beforeRestore
+	case b.Deployment != "":
+		return beforeDeployment
+	case b.Author == "rack":
+		return nightlyBackup
+	}
+	return requestedBackup
 }
 
 // volumeBackupStays is backupStays for a backup of volumes, which it changes.

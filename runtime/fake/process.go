@@ -26,6 +26,8 @@ type Process struct {
 	Signals <-chan syscall.Signal
 	// Sizes receives the initial size of the terminal and each new one. It is nil without a terminal.
 	Sizes <-chan runtime.Size
+	// Mounts are those of the container, for its main process.
+	Mounts []runtime.Mount
 }
 
 // process is a running program.
@@ -112,6 +114,7 @@ func streamsOf(c *container) Process {
 	case c.log != nil:
 		p = Process{Stdin: emptyReader{}, Stdout: logWriter{c.log, logfmt.Stdout}, Stderr: logWriter{c.log, logfmt.Stderr}}
 	}
+	p.Mounts = c.spec.Mounts
 	if c.spec.TTY { // a terminal has one output
 		p.Stderr, p.Sizes = p.Stdout, c.sizes
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"slipway/api"
+	"slipway/server/steps"
 	"slipway/server/steps/backups"
 )
 
@@ -38,10 +39,31 @@ func (s *search) volumeBackups(a *api.App) {
 	}
 }
 
-// lastVolumeBackups returns the last backup that has ended, and the newest proved one.
+// blameImage adds the way back to the trouble of a service that does not start on what a deployment has left in its
+// volumes.
+func (s *search) blameImage(t *api.Trouble, x *service) {
+	d, ok := s.v.Deployment(x.app.Deployment)
+	if !ok || x.ready >= x.want || !d.Stranded && d.Status != api.DeployRollingBack {
+		return
+	}
+	for _, r := range s.v.RecordedVolumes(x.spec.HomeIn(x.app.Name)) {
+		if b := s.v.WayBack(r); b != nil && len(steps.FailedOn(s.v, d, r)) > 0 {
+			t.Evidence = append(t.Evidence, fmt.Sprintf("deployment %s may have changed its volumes; backup %s of %s is from before",
+				b.Deployment, b.ID, stamp(b.Created)))
+			t.Next = append(t.Next, steps.RestoreCommand(s.v, r, b))
+			t.Advice = "The restore takes back what was written since the backup. The present data are kept for a day."
+		}
+	}
+}
+
+// lastVolumeBackups returns the last backup that has ended, and the newest proved one. It leaves out an untried one
+// before a deployment, which is what large volumes get.
 func lastVolumeBackups(r *api.VolumeRecord) (last, proved *api.VolumeBackup) {
 	for i := range r.Backups {
 		b := &r.Backups[i]
+		if b.Deployment != "" && b.Status == api.BackupUntried {
+			continue
+		}
 		if b.Status != api.BackupRunning && last == nil {
 			last = b
 		}

@@ -177,12 +177,23 @@ func (s shelf) receive(
 	}
 }
 
+// awaitedProofMax is the size up to which a deployment waits for the proof of its backup. A backup costs as much as
+// has changed, but its proof as much as there is.
+const awaitedProofMax = api.GiB
+
 // prove restores a backup beside its volumes, and gives it its status. If the node cannot do that, the leader still
 // reads all of it, to find damage.
 func (r *runner) prove(
 	ctx context.Context, record *api.VolumeRecord, open func(*api.VolumeRecord) bool, d *description,
 ) {
 	s, b := r.shelf(record.ID), &d.Backup
+	if b.Deployment != "" && b.Size > awaitedProofMax {
+		b.Status, b.Message = api.BackupUntried, fmt.Sprintf("deployment %s did not wait for a test of so much", b.Deployment)
+		if b.Torn {
+			b.Message = tornMessage
+		}
+		return
+	}
 	err := r.while(ctx, record, open, []api.NodeID{record.Current.Node}, func(ctx context.Context) error {
 		conn, end, err := r.connect(ctx, record.Current.Node, filetree.Request{Job: filetree.Prove,
 			Directory: directoryOf(record, record.Current), Volumes: b.Volumes, Size: filetree.Space(b.Files, b.Size)})

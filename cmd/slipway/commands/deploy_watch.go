@@ -133,7 +133,7 @@ func deployDuration(d api.Deployment) time.Duration {
 func deploymentError(u api.DeploymentUpdate) error {
 	d := u.Deployment
 	why := d.Cause
-	if d.Failure != nil {
+	if d.Failure != nil && !d.Stranded {
 		why = fmt.Sprintf("%s: %s", d.Failure.Service, d.Failure.Reason)
 	}
 	text := fmt.Sprintf("deployment %s of release %s (v%d) %s", d.ID, d.Release, u.Release.Number, d.Status)
@@ -141,7 +141,7 @@ func deploymentError(u api.DeploymentUpdate) error {
 		text += ": " + why
 	}
 	switch {
-	case d.Status == api.DeploySuperseded:
+	case d.Status == api.DeploySuperseded, d.Stranded:
 	case d.Previous != "":
 		text += fmt.Sprintf("; release %s is active again", d.Previous)
 	default:

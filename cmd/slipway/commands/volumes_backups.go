@@ -144,6 +144,9 @@ func (s CLI) listVolumeBackups(ctx context.Context, args []string) error {
 			if b.Before != "" {
 				note = cmp.Or(note, "before the restore of "+string(b.Before))
 			}
+			if b.Deployment != "" {
+				note = cmp.Or(note, "before deployment "+string(b.Deployment))
+			}
 			rows = append(rows, []string{string(b.ID), ownerOf(&v), string(b.Status), s.Ago(b.Created),
 				strconv.FormatInt(b.Files, 10), b.Size.String(), b.Added.String(), shell.OneLine(note)})
 		}

@@ -121,7 +121,7 @@ func (p *pass) step() {
 
 // forward moves the app towards the deployment's release, or starts to roll back.
 func (p *pass) forward(d api.Deployment) {
-	if p.awaitRehearsal(d) || !d.Cancel && p.awaken(d.Release) {
+	if p.awaitRehearsal(d) || p.awaitBackups(d) || !d.Cancel && p.awaken(d.Release) {
 		return
 	}
 	failure := cmp.Or(p.watchCanaries(&d), p.failure(&d))
@@ -178,22 +178,26 @@ func (p *pass) progress(d api.Deployment) {
 func (p *pass) startRollback(d api.Deployment, cause string, f *api.Failure) {
 	p.cmds = nil // they would move it forward
 	d.Status, d.Cause, d.Failure, d.Progress = api.DeployRollingBack, cause, f, p.in.Now
+	d.BackingUp = false
 	p.update(d)
 	p.heldRelease, p.canaryFrom = "", ""
 	p.stopHooks(&d)
 	p.move(d.Previous)
 }
 
-// back moves the app to the previous release, and then ends the deployment. If that takes too long, the deployment
-// ends anyway, so that its user gets the result. The app continues to move back.
+// back moves the app to the previous release, and then ends the deployment. If that takes too long, or the
+// previous release keeps crashing on what the new one has left in a volume, the deployment ends anyway, so that its
+// user gets the result. The app continues to move back.
 func (p *pass) back(d api.Deployment) {
 	deadline := p.in.Since(d.Progress).Add(progressDeadline)
 	p.began = d.Created
 	switch there := p.move(d.Previous) && (d.Previous == d.Release || p.gone(d.Release, d.Previous)); {
-	case !there && p.in.Now.Before(deadline):
+	case there:
+	case p.strand(&d, !p.in.Now.Before(deadline)):
+	case p.in.Now.Before(deadline):
 		p.wake = steps.Sooner(p.wake, deadline)
 		return
-	case !there:
+	default:
 		d.Cause += fmt.Sprintf("; release %s is not fully active again after %s", d.Previous, progressDeadline)
 	}
 	d.Status, d.Ended = api.DeployFailed, p.in.Now
