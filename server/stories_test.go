@@ -9,8 +9,8 @@ import (
 	"slipway/server/steps/stepstest"
 )
 
-// TestStories plays whole deployments with all steps of the leader. stepstest.Rack.Play describes the commands.
-// -rewrite writes the current behaviour to the files.
+// TestStories plays whole deployments of the usual app with all steps of the leader. stepstest.Rack.Play describes the
+// commands. -rewrite writes the current behaviour to the files.
 func TestStories(t *testing.T) {
 	paths, err := filepath.Glob("testdata/stories/*.txt")
 	if err != nil || len(paths) == 0 {
@@ -18,7 +18,7 @@ func TestStories(t *testing.T) {
 	}
 	for _, path := range paths {
 		t.Run(filepath.Base(path), func(t *testing.T) {
-			r := stepstest.New(new(Decider).Decide)
+			r := stepstest.NewUsual(new(Decider).Decide)
 			datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string { return r.Play(t, d) })
 		})
 	}

@@ -146,6 +146,8 @@ var Mutants = []Mutant{
 
 	{"a canary overlooks requests that hang", "server/steps/canary/judge.go", "t.Errors, t.Abandoned, t.ClientErrors}",
 		"t.Errors, 0, t.ClientErrors}", Finder{"./server/steps/canary", "^TestNext$", ""}},
+	{"a canary does not see its database", "server/steps/rollout/canary.go", "return service == s.service && (",
+		"return s.service != \"\" && (", Finder{"./server", "^TestStories$/^canary", ""}},
 	{"forget to go back", "server/steps/rollout/step.go", "switch there := p.move(d.Previous) &&",
 		"switch there := p.move(d.Release) &&", scenario("TestBadReleasesFailFastAndGoBack")},
 	{"depend on the order of a map", "server/schedule.go",
@@ -169,6 +171,8 @@ var Mutants = []Mutant{
 		Finder{"./raftstore/state", "^TestARestoreSwitchesOnlyAtItsEnd$", ""}},
 	{"a move leaves the copies running", "raftstore/state/volume_move.go", "c.retire(p, r.Paused())", "_ = p",
 		scenario("TestADrainMovesTheVolumes")},
+	{"another image gets a volume before its backup", "server/steps/rollout/backups.go", "case len(unsaved) == 0:",
+		"case len(unsaved) >= 0:", Finder{"./e2e/bubble", "^TestWhileADeploymentWaitsForItsBackup$", ""}},
 	{"a backup freezes nothing", "agent/files/backup.go", "for id := range users {",
 		"for id := range map[api.ProcessID]bool{} {",
 		Finder{"./server/volumes", "^TestAFreezeHasALimit$", ""}},

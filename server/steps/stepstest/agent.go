@@ -32,8 +32,11 @@ func (r *Rack) agents() {
 		if n.Status == api.NodeDown {
 			r.register(n.ID, n.BootID)
 		}
+		if n.ID == usualNode {
+			continue // see hurry
+		}
 		for p := range v.ProcessesOn(n.ID) {
-			r.process(p)
+			r.process(p, r.scripts[p.Release])
 		}
 		r.router(v, n)
 	}
@@ -41,6 +44,9 @@ func (r *Rack) agents() {
 
 func (r *Rack) register(id api.NodeID, boot string) {
 	n := api.Node{ID: id, Name: string(id), BootID: boot, Router: true}
+	if id == usualNode {
+		n.Pool, n.Router = usualPool, false
+	}
 	if old, ok := r.State.View().Node(id); ok {
 		n.Capacity = old.Capacity
 	} else {
@@ -53,7 +59,7 @@ func (r *Rack) register(id api.NodeID, boot string) {
 func (r *Rack) router(v *state.View, n *api.Node) {
 	var draining []api.ProcessID
 	for p := range v.LiveProcesses() {
-		if s := r.scripts[p.Release]; p.Desired == api.DesiredDrain && r.now.Before(p.DrainSince.Add(s.inFlight)) {
+		if s := r.scripts[p.Release]; !isUsual(p.Service) && p.Desired == api.DesiredDrain && r.now.Before(p.DrainSince.Add(s.inFlight)) {
 			draining = append(draining, p.ID)
 		}
 	}
@@ -63,8 +69,8 @@ func (r *Rack) router(v *state.View, n *api.Node) {
 }
 
 // process moves one process by one state.
-func (r *Rack) process(p *api.Process) {
-	s, o := r.scripts[p.Release], p.Observed
+func (r *Rack) process(p *api.Process, s script) {
+	o := p.Observed
 	age := r.now.Sub(o.Started)
 	switch {
 	case p.Desired == api.DesiredStop && o.State == api.StateStopping:

@@ -2,6 +2,7 @@ package stepstest
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -190,18 +191,24 @@ func (r *Rack) release(t *testing.T, name string, args []datadriven.CmdArg) {
 		complete(&services[i], &base, memory)
 	}
 	r.scripts[id] = s
-	r.apply("ann",
-		state.CreateRelease{Release: api.Release{ID: id, App: app, Services: services,
-			ServiceDigests: digests, Timers: timers}})
+	release := api.Release{ID: id, App: app, Services: services, ServiceDigests: digests, Timers: timers}
+	if r.usual {
+		addUsual(&release)
+	}
+	r.apply("ann", state.CreateRelease{Release: release})
 }
+
+// The times of all services.
+const drain, grace = 10 * time.Second, 5 * time.Second
+
+var health = api.Health{Path: "/", Grace: 5 * time.Second, Interval: 5 * time.Second, Timeout: 4 * time.Second}
 
 // complete gives a service what the options of its release say.
 func complete(spec, base *api.ServiceSpec, memory int) {
 	spec.Agent, spec.Singleton, spec.Minimum, spec.Maximum = base.Agent, base.Singleton, base.Minimum, base.Maximum
 	spec.Scale.Max, spec.Scale.Idle = base.Scale.Max, base.Scale.Idle
 	spec.Scale.Ask = api.Amount{CPU: 100, Memory: api.Bytes(memory) * api.MiB}
-	spec.Health = api.Health{Path: "/", Grace: 5 * time.Second, Interval: 5 * time.Second, Timeout: 4 * time.Second}
-	spec.Drain, spec.Grace = 10*time.Second, 5*time.Second
+	spec.Health, spec.Drain, spec.Grace = health, drain, grace
 	if strings.HasPrefix(string(spec.Name), "resource-") {
 		spec.Resource = "postgres"
 	}
@@ -290,6 +297,9 @@ func behaviour(t *testing.T, words []string) script {
 func (r *Rack) show() {
 	v := r.State.View()
 	for s := range v.Services(app) {
+		if isUsual(s.Key.Service) {
+			continue
+		}
 		want := []string{}
 		for _, w := range s.Want {
 			want = append(want, fmt.Sprintf("%s=%d", r.names[string(w.Release)], w.Count))
@@ -299,7 +309,11 @@ func (r *Rack) show() {
 			fmt.Fprintf(&r.transcript, "  %s\n", s.Waiting)
 		}
 	}
-	for p := range v.LiveProcesses() {
+	byName := func(a, b *api.Process) int { return strings.Compare(r.name(a.ID), r.name(b.ID)) }
+	for _, p := range slices.SortedStableFunc(v.LiveProcesses(), byName) {
+		if isUsual(p.Service) {
+			continue
+		}
 		ready := ""
 		if p.Ready {
 			ready = " ready"
@@ -330,6 +344,9 @@ func (r *Rack) showDeployment(d *api.Deployment) {
 		return
 	}
 	for _, s := range d.Receipt.Services {
+		if isUsual(s.Service) {
+			continue
+		}
 		kept := ""
 		if s.Kept > 0 {
 			kept = fmt.Sprintf(", %d kept", s.Kept)

@@ -25,6 +25,7 @@ type Rack struct {
 	State *state.State
 
 	decide     Decide
+	usual      bool // see NewUsual
 	start      time.Time
 	now        time.Time
 	leader     time.Time
@@ -85,6 +86,7 @@ func (r *Rack) run(d time.Duration) {
 // lead lets the leader decide until it has nothing more to do.
 func (r *Rack) lead() {
 	for range passesMax {
+		r.hurry()
 		ch := r.changes
 		if !r.due.IsZero() && !r.due.After(r.now) {
 			ch, r.due = state.Everything(), time.Time{}
@@ -121,6 +123,7 @@ var eventVerbs = map[string]string{
 func (r *Rack) writeEvent(e api.Event) {
 	verb, process := eventVerbs[e.Type]
 	switch {
+	case isUsualEvent(r.State.View(), e):
 	case process:
 		if e.Type == "process.assigned" {
 			_, e.Message, _ = strings.Cut(e.Message, ": ")
