@@ -70,6 +70,8 @@ func (v *View) WayBack(r *api.VolumeRecord) (found *api.VolumeBackup) {
 		switch {
 		case !known || d.Previous != a.Release || d.Status == api.DeploySucceeded || restoredSince(r, b):
 			return found
+		case found != nil && found.Deployment == b.Deployment:
+			continue // an earlier try
 		case found != nil && !d.Stranded && d.Status != api.DeploySuperseded:
 			continue // it has gone back, or never began
 		case !b.Down:

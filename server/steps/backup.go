@@ -9,14 +9,26 @@ import (
 	"slipway/raftstore/state"
 )
 
-// Unsaved returns the records whose backup a deployment still waits for.
+// Unsaved returns the records whose backup a deployment still waits for. One whose files are not of one moment is
+// enough only after another try, because a busy service may never get a better one.
 func Unsaved(v *state.View, d *api.Deployment) []*api.VolumeRecord {
 	if !d.BackingUp {
 		return nil
 	}
 	return slices.DeleteFunc(v.VolumesAtRisk(d), func(r *api.VolumeRecord) bool {
-		return slices.ContainsFunc(r.Backups, func(b api.VolumeBackup) bool { return b.Deployment == d.ID && b.Status.Kept() })
+		tries := BackupsFor(d, r)
+		for i, b := range tries {
+			if b.Status.Kept() && (!b.Torn || i > 0 && tries[0].Status != api.BackupRunning) {
+				return true
+			}
+		}
+		return false
 	})
+}
+
+// BackupsFor returns the backups of a record that a deployment has asked for, newest first.
+func BackupsFor(d *api.Deployment, r *api.VolumeRecord) []api.VolumeBackup {
+	return slices.DeleteFunc(slices.Clone(r.Backups), func(b api.VolumeBackup) bool { return b.Deployment != d.ID })
 }
 
 // AwaitedBackup returns for which backup of its volumes a service waits before it starts in a release; "" for none.

@@ -16,6 +16,9 @@ import (
 // after a damaged backup stores everything anew.
 const backupTries = 2
 
+// backupAgain is the wait before another try.
+const backupAgain = 5 * time.Second
+
 // awaitBackups reports whether a deployment must not go on, because volumes that it gives to another image are not
 // backed up. Package slipway/server/volumes makes the backups, and a new leader begins them anew.
 func (p *pass) awaitBackups(d api.Deployment) bool {
@@ -46,9 +49,12 @@ func (p *pass) backUp(d *api.Deployment, r *api.VolumeRecord) *api.Failure {
 	if r.BackingUp() != nil {
 		return nil // its end is a change
 	}
-	failed := slices.DeleteFunc(slices.Clone(r.Backups), func(b api.VolumeBackup) bool { return b.Deployment != d.ID })
-	if len(failed) >= backupTries {
-		return unsavedFailure(r, failed[0].Message)
+	switch tries := steps.BackupsFor(d, r); {
+	case len(tries) >= backupTries && !tries[0].Status.Kept():
+		return unsavedFailure(r, tries[0].Message)
+	case len(tries) > 0 && p.in.Now.Before(tries[0].Ended.Add(backupAgain)):
+		p.wake = steps.Sooner(p.wake, tries[0].Ended.Add(backupAgain))
+		return nil
 	}
 	refusal := p.v.NoBackup(r)
 	if refusal == nil {
@@ -59,12 +65,9 @@ func (p *pass) backUp(d *api.Deployment, r *api.VolumeRecord) *api.Failure {
 	if !p.in.Now.Before(p.in.Since(d.Progress).Add(progressDeadline)) {
 		return unsavedFailure(r, refusal.Message)
 	}
-	p.wake = steps.Sooner(p.wake, p.in.Now.Add(lossPoll))
+	p.wake = steps.Sooner(p.wake, p.in.Now.Add(backupAgain)) // the return of a node is no change of the app
 	return nil
 }
-
-// lossPoll is how often a deployment looks whether lost volumes are back. The return of a node is no change of its app.
-const lossPoll = 5 * time.Second
 
 func unsavedFailure(r *api.VolumeRecord, why string) *api.Failure {
 	return &api.Failure{Service: r.Service, Reason: fmt.Sprintf(
