@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -49,22 +50,49 @@ func withVolume() api.ServiceSpec {
 	return s
 }
 
-// behaviour returns the behaviour of a process: that of its release, except for databases, which always work.
+// uploads returns the service of the usual app that has its volume and its hook.
+func uploads() api.ServiceSpec {
+	s := withVolume()
+	s.Name, s.Image, s.Hooks = "uploads", "uploads", []api.Hook{api.HookBefore}
+	return s
+}
+
+// hookDuration is how long a hook takes.
+const hookDuration = 100 * time.Millisecond
+
+// usual returns a release of the usual app. It has some services, a database that they all link, a volume, a hook and
+// timers. The database is the same in all releases.
+func usual(id api.ReleaseID, app api.AppName, services ...api.ServiceSpec) api.Release {
+	services = append(slices.Clone(services), uploads())
+	for i := range services {
+		services[i].Resources = []string{"db"}
+	}
+	return api.Release{
+		ID: id, App: app, Services: append(services, database()), Timers: timersOf(services[0].Name),
+		ServiceDigests: map[api.ServiceName]string{"resource-db": "same"},
+	}
+}
+
+// behaviour returns the behaviour of a process: that of its release, except for databases and uploads, which always
+// work.
 func (w *World) behaviour(a *api.Assignment) Behaviour {
-	if a.Spec.Resource != "" {
+	if a.Spec.Resource != "" || a.Service == "uploads" {
 		return good
 	}
 	return w.apps[a.Release]
 }
 
-// Release stores a release whose processes have the given behaviour, and returns its ID. A service "db" is the same in
-// all releases.
+// Release stores a release of the usual app whose processes have the given behaviour, and returns its ID. A service
+// "db" is the same in all releases.
 func (w *World) Release(app api.AppName, b Behaviour, services ...api.ServiceSpec) api.ReleaseID {
 	id := w.rand.Release()
 	w.apps[id] = b
-	w.Apply("ann", state.CreateRelease{Release: api.Release{
-		ID: id, App: app, Services: services, ServiceDigests: map[api.ServiceName]string{"db": "same"},
-	}})
+	release := usual(id, app, services...)
+	if w.bare {
+		release.Services, release.Timers = services, nil
+	}
+	release.ServiceDigests["db"] = "same"
+	w.Apply("ann", state.CreateRelease{Release: release})
 	return id
 }
 

@@ -298,6 +298,7 @@ func TestTasksGiveWay(t *testing.T) {
 	b := newBatch(t, 1, 2)
 	web := Web(2, 50, 200)
 	web.Priority = 50
+	b.bare = true // it counts the room
 	first(t, b.World, web)
 	id := b.run("a", api.JobSpec{Tasks: 100}, 250, Tasks{Take: 10 * time.Minute})
 	b.until(id, time.Minute, func(j *state.Job) bool { return j.Counts.Running == 30 })

@@ -429,6 +429,10 @@ func (n *node) scheduleBehaviour(p *proc) {
 		n.runTask(p)
 		return
 	}
+	if p.a.Run != nil && p.a.Run.Hook != "" {
+		n.exit(p, hookDuration, 0)
+		return
+	}
 	if p.a.Kind == api.KindTimer {
 		n.exit(p, timerDuration(p.a.Run.Timer), 0)
 		return

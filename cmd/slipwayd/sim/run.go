@@ -309,6 +309,7 @@ func (r *run) settle() {
 	if !w.RunUntil(settleWithin, settled) && len(w.broken) == 0 {
 		w.fail("no convergence within %s of calm: %s", settleWithin, r.unconverged())
 	}
+	r.checkSucceeded()
 	w.settleJobs()
 	w.Run(30 * time.Second)
 	if len(w.broken) == 0 {
@@ -317,6 +318,16 @@ func (r *run) settle() {
 	for n := range w.State.View().Nodes() {
 		if n.Status != api.NodeReady && len(w.broken) == 0 {
 			w.fail("node %s is %s although nothing is wrong with it", n.ID, n.Status)
+		}
+	}
+}
+
+// checkSucceeded: without faults, the deployment of a good release succeeds. A rack also converges by rolling back.
+func (r *run) checkSucceeded() {
+	v := r.w.State.View()
+	for a := range v.Apps() {
+		if d, ok := v.Deployment(a.Deployment); ok && d.Status == api.DeployFailed && len(r.w.broken) == 0 {
+			r.w.fail("a good release of %s has failed without a fault: %s", a.Name, d.Cause)
 		}
 	}
 }
@@ -345,11 +356,7 @@ func (r *run) unconverged() string {
 func (w *World) deploy(app api.AppName, b Behaviour, spec api.ServiceSpec) {
 	id := w.rand.Release()
 	w.apps[id] = b
-	spec.Resources = []string{"db"}
-	release := api.Release{
-		ID: id, App: app, Services: []api.ServiceSpec{spec, database()}, Timers: timersOf(),
-		ServiceDigests: map[api.ServiceName]string{"resource-db": "same"},
-	}
+	release := usual(id, app, spec)
 	if app == "app0" {
 		release.Services = append(release.Services, stateful(2), withVolume())
 	}

@@ -57,7 +57,8 @@ func TestRollingDeployKeepsTheMinimum(t *testing.T) {
 		d := w.Await(w.Promote("shop", r), 5*time.Minute)
 		check(t, w, d, api.DeploySucceeded)
 		converge(t, w, time.Minute)
-		if !d.Receipt.Verified || d.Receipt.Services[0].Ready != c.count || len(d.Receipt.Services[0].Started) != c.count || len(d.Receipt.Services[0].Stopped) != c.count {
+		web := d.Receipt.Services[len(d.Receipt.Services)-1]
+		if !d.Receipt.Verified || web.Service != "web" || web.Ready != c.count || len(web.Started) != c.count || len(web.Stopped) != c.count {
 			t.Errorf("%+v: receipt %+v", c, d.Receipt)
 		}
 	}
@@ -95,6 +96,9 @@ func TestCopiesKeepTheirVolumes(t *testing.T) {
 	homes := func() map[int]api.NodeID {
 		out := map[int]api.NodeID{}
 		for p := range w.State.View().LiveOf(key) {
+			if p.Kind == api.KindTimer {
+				continue
+			}
 			if out[p.Slot] != "" {
 				t.Fatalf("two copies %d live\n%s", p.Slot, w.Trace())
 			}
@@ -374,6 +378,7 @@ func TestDeletedAppGoesAway(t *testing.T) {
 
 func TestNoRoomIsSaid(t *testing.T) {
 	w := NewWorld(13, 1)
+	w.bare = true // it counts the room
 	w.App("shop")
 	big := Web(3, 50, 200)
 	big.Scale.Ask.Memory = 5 * api.GiB
@@ -416,7 +421,7 @@ func TestLeaderLossTouchesNoProcess(t *testing.T) {
 		w.Run(10 * time.Second)
 	}
 	for p := range w.State.View().Processes() {
-		if p.Attempt > 0 || !p.Live() {
+		if p.Attempt > 0 || p.Kind == api.KindService && !p.Live() {
 			t.Errorf("process %s is %s after changes of the leader: %s", p.ID, p.Observed.State, p.Observed.Message)
 		}
 	}

@@ -8,10 +8,10 @@ import (
 )
 
 // timersOf returns the timers of each app: one with a short run, and one whose run is not over when the next is due.
-func timersOf() []api.Timer {
+func timersOf(service api.ServiceName) []api.Timer {
 	return []api.Timer{
-		{Name: "short", Service: "web", Schedule: "*/5 * * * *", Concurrency: "allow", Parallel: 2},
-		{Name: "long", Service: "web", Schedule: "*/10 * * * *", Concurrency: "forbid", Parallel: 1},
+		{Name: "short", Service: service, Schedule: "*/5 * * * *", Concurrency: "allow", Parallel: 2},
+		{Name: "long", Service: service, Schedule: "*/10 * * * *", Concurrency: "forbid", Parallel: 1},
 	}
 }
 

@@ -45,6 +45,7 @@ type World struct {
 	table    map[api.ProcessID]bool // targets of the newest table that a node applied
 	tableOf  uint64                 // its version
 	runs     map[timerRun]bool
+	bare     bool // Release adds nothing of the usual app
 	jobs     map[api.JobID]*jobTruth
 	volumes  map[string]api.NodeID // the node of each volume, see proc.data
 	moves    map[string]*move      // in progress, keyed as volumes
