@@ -78,7 +78,7 @@ func TestAdviceAboutDataThatAFailedReleaseHasMigrated(t *testing.T) {
 	})
 }
 
-// TestOnlyAnotherImageNeedsABackup, and a release that fails without harm gets no advice to restore.
+// TestOnlyAnotherImageNeedsABackup, or another command. A release that fails without harm gets no advice to restore.
 func TestOnlyAnotherImageNeedsABackup(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		first := r.deploy("shop", migrating(1, false, ""))
@@ -95,7 +95,7 @@ func TestOnlyAnotherImageNeedsABackup(t *testing.T) {
 			t.Fatalf("backups %+v", all)
 		}
 		succeeded(r, r.deploy("shop", migrating(1, false, "")))
-		d := r.deploy("shop", strings.Replace(other("broken", ""), "migrate, '1'", "exit, '1'", 1))
+		d := r.deploy("shop", strings.Replace(migrating(1, false, ""), "migrate, '1'", "exit, '1'", 1))
 		if b := r.backupBefore(d.ID); b.Status != api.BackupProved || d.Status != api.DeployFailed || d.Stranded {
 			t.Errorf("backup %+v of %+v", b, d)
 		}
@@ -165,7 +165,7 @@ func TestWhileADeploymentWaitsForItsBackup(t *testing.T) {
 				r.onFirstNode(migrating(1, false, ""))
 				id := r.begin(migrating(2, false, ""), r.machines["n1"].stop)
 				time.Sleep(time.Second) // virtual
-				r.types("slipway why -a shop "+string(id), "waits: its volumes are backed up before another image gets them")
+				r.types("slipway why -a shop "+string(id), "waits: its volumes are backed up before the new release gets them")
 				c.happens(r)
 				r.await("end of the deployment", 20*time.Minute, func() bool {
 					d, err := r.Deployment(r.ctx, "shop", string(id))

@@ -39,10 +39,13 @@ func writesVolumes(spec *api.ServiceSpec) bool {
 	return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return v.Kept() && !v.ReadOnly })
 }
 
-// sameWriter reports whether a service of the next release has written to its volumes before, with the same image.
+// sameWriter reports whether a service of the next release has written to its volumes before, with the same image. With
+// another manifest, the command may be another program in that image. Commands are sealed together with the variables,
+// so a change of either counts then.
 func (v *View) sameWriter(before, next *api.Release, spec *api.ServiceSpec) bool {
 	old, ok := v.Spec(before.ID, spec.Name)
-	return ok && old.Home() == spec.Home() && writesVolumes(old) && v.sameImage(before, next, spec.Name)
+	return ok && old.Home() == spec.Home() && writesVolumes(old) && v.sameImage(before, next, spec.Name) &&
+		(before.Manifest == next.Manifest || before.ServiceDigests[spec.Name] == next.ServiceDigests[spec.Name])
 }
 
 // servesActive reports whether the active release is ready on the volumes of a record.

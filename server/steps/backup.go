@@ -37,7 +37,7 @@ func AwaitedBackup(v *state.View, a *api.App, release api.ReleaseID, spec *api.S
 	if d == nil || !spec.Pinned() || d.Rehearsal != nil && d.Rehearsal.Status != api.RehearsalPassed {
 		return ""
 	}
-	const text = "its volumes are backed up before another image gets them"
+	const text = "its volumes are backed up before the new release gets them"
 	for _, r := range Unsaved(v, d) {
 		if r.Service != spec.Home() {
 			continue
