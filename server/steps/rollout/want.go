@@ -193,8 +193,12 @@ func (p *pass) resourcesReady(spec *api.ServiceSpec, release api.ReleaseID) bool
 	for _, link := range spec.Resources {
 		name, _, _ := strings.Cut(link, ":")
 		resource := api.ServiceKey{App: p.app.Name, Service: api.ResourceName(name).Service()}
-		if _, runs := p.v.Spec(release, resource.Service); !runs {
+		its, runs := p.v.Spec(release, resource.Service)
+		if !runs {
 			continue // the rack does not run it
+		}
+		if !spec.Once && steps.Wanted(p.v, p.app.Name, its).Count == 0 && steps.Wanted(p.v, p.app.Name, spec).Count == 0 {
+			continue // the release stops both
 		}
 		if s, ok := p.v.Service(resource); !ok || p.tally(s, p.sourceRelease(resource.Service, release)).ready == 0 {
 			return false
