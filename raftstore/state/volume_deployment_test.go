@@ -15,7 +15,7 @@ func TestNoBackupIsAwaitedBelowItsFormat(t *testing.T) {
 		for i, cmd := range []Command{
 			RaiseFormat{To: format},
 			CreateApp{App: api.App{Name: web.App}},
-			RegisterNode{Node: api.Node{ID: "n1", Name: "n1"}},
+			RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
 			CreateRelease{Release: api.Release{ID: "R1", App: web.App, Build: "B1", Services: specs}},
 			CreateDeployment{Deployment: api.Deployment{ID: "D1", App: web.App, Release: "R1"}},
 			UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}},
