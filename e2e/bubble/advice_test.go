@@ -92,7 +92,7 @@ func (r *rack) commandIn(text string) string {
 // asks for logs that went with it.
 func TestAdviceAboutANodeThatIsAway(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(2, "")))
+		succeeded(r, r.deploy("shop", bare(2, "")))
 		m := r.machines["n1"]
 		m.powerOff()
 		r.types(r.trouble("node/n1", "away").Next[0], "down")

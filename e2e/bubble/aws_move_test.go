@@ -12,7 +12,7 @@ import (
 // moving returns a manifest with a database in the rack and one at AWS, whose service uses a part of them.
 func moving(links string) string {
 	return "resources:\n  database: {type: postgres}\n  database-aws: {type: rds-postgres}\n  cache: {type: redis}\n" +
-		strings.Replace(manifest(1, ""), "  web:\n", "  web:\n    resources: ["+links+"]\n", 1)
+		strings.Replace(bare(1, ""), "  web:\n", "  web:\n    resources: ["+links+"]\n", 1)
 }
 
 // TestADatabaseMovesToAWS: the data are copied from the rack to AWS while the app is paused, and then the service finds

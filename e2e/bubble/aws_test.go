@@ -24,7 +24,7 @@ func atAWS(resources ...string) string {
 		name, _, _ := strings.Cut(r, ":")
 		text, names = text+"  "+r+"\n", append(names, name)
 	}
-	return text + strings.Replace(manifest(1, ""), "  web:\n", "  web:\n    resources: ["+strings.Join(names, ", ")+"]\n", 1)
+	return text + strings.Replace(bare(1, ""), "  web:\n", "  web:\n    resources: ["+strings.Join(names, ", ")+"]\n", 1)
 }
 
 // TestAWSHoldsWhatAnAppNeeds: a line in the manifest is enough for a database, a cache and a bucket. The deployment waits
@@ -88,7 +88,7 @@ func TestAWSHoldsWhatAnAppNeeds(t *testing.T) {
 // nobody calls AWS.
 func TestAWSRefuses(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
-		succeeded(r, r.deploy("blog", manifest(1, "resources:\n  db: {type: rds-postgres}\n")))
+		succeeded(r, r.deploy("blog", bare(1, "resources:\n  db: {type: rds-postgres}\n")))
 		if calls := r.cloud.Calls(); len(calls) > 0 {
 			t.Errorf("without an account, AWS gets %v", calls)
 		}

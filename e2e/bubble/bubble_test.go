@@ -12,8 +12,37 @@ import (
 	"slipway/e2e/need"
 )
 
-// manifest returns the manifest of an app whose service web has the given number of copies. extra is appended to it.
+// manifest returns the manifest of the usual app: bare, with a database that web links, and a service with a volume, a
+// hook and a timer.
 func manifest(copies int, extra string) string {
+	const services = `services:
+  uploads:
+    image: uploads
+    port: 3000
+    internal: true
+    variables: {MODE: well, BOOT: 300ms}
+    scale: {count: 1, cpu: 10, memory: 16}
+    resources: [usual]
+    volumes: [files:/files]
+    hooks: {before-promote: [exit, '0']}
+  web:
+    resources: [usual]
+`
+	return `resources:
+  usual: {type: postgres}
+timers:
+  tidy: {schedule: '30 * * * *', command: [exit, '0'], service: uploads}
+` + strings.Replace(bare(copies, extra), "services:\n  web:\n", services, 1)
+}
+
+// isUsual reports whether manifest adds a service to bare.
+func isUsual(service api.ServiceName) bool {
+	return service == "uploads" || service == "resource-usual"
+}
+
+// bare returns the manifest of an app whose only service web has the given number of copies. extra is appended to it.
+// It is for tests that bring their own resources, volumes or timers, or that count all that an app has.
+func bare(copies int, extra string) string {
 	return fmt.Sprintf(`environment:
   - VERSION=one
   - MODE=
@@ -41,6 +70,10 @@ func succeeded(r *rack, d api.Deployment) {
 	}
 }
 
+func receiptOfWeb(d api.Deployment) api.ServiceReceipt {
+	return d.Receipt.Services[slices.IndexFunc(d.Receipt.Services, func(s api.ServiceReceipt) bool { return s.Service == "web" })]
+}
+
 // serving returns the processes that the router of a machine sends requests to.
 func (m *machine) serving() []api.ProcessID {
 	m.router.mu.Lock()
@@ -59,7 +92,7 @@ func (m *machine) serving() []api.ProcessID {
 func TestDeployAddsNoWaitOfItsOwn(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		began := time.Now()
-		succeeded(r, r.deploy("shop", manifest(2, "")))
+		succeeded(r, r.deploy("shop", bare(2, "")))
 		if took := time.Since(began); took > 600*time.Millisecond {
 			t.Errorf("the first deploy took %s of virtual time, of which the image takes 200 ms and the program 300 ms", took)
 		}
@@ -90,7 +123,7 @@ func TestRequestsInFlightEndBeforeTheProcess(t *testing.T) {
 				t.Errorf("process %s: %+v, %v", p.ID, now, err)
 			}
 		}
-		for _, s := range d.Receipt.Services[0].Stopped {
+		for _, s := range receiptOfWeb(d).Stopped {
 			if s.Forced || s.Drained.IsZero() {
 				t.Errorf("receipt of %s: %+v", s.Process, s)
 			}
@@ -108,7 +141,7 @@ func TestDrainHasALimit(t *testing.T) {
 		if took := time.Since(began); took < 10*time.Second || took > 15*time.Second {
 			t.Errorf("the drain limit is 10 s, the deployment took %s", took)
 		}
-		if stopped := d.Receipt.Services[0].Stopped; len(stopped) != 1 || !stopped[0].Forced {
+		if stopped := receiptOfWeb(d).Stopped; len(stopped) != 1 || !stopped[0].Forced {
 			t.Errorf("the receipt does not say that requests were cut off: %+v", stopped)
 		}
 	})

@@ -16,7 +16,7 @@ func TestConvoxSetsLimitsOfAutoscaling(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		c := newConvox(r)
 		defer c.http.CloseIdleConnections()
-		text := strings.Replace(manifest(1, ""), "scale: 1", "scale: {count: 1-3, cpu: 50, memory: 64, targets: {memory: 90, requests: 100}}", 1)
+		text := strings.Replace(bare(1, ""), "scale: 1", "scale: {count: 1-3, cpu: 50, memory: 64, targets: {memory: 90, requests: 100}}", 1)
 		succeeded(r, r.deploy("shop", text))
 		scale := func(form string, status int, want string) {
 			t.Helper()
@@ -52,7 +52,7 @@ func TestConvoxSetsLimitsOfAutoscaling(t *testing.T) {
 		r.must(r.Scale(r.ctx, "shop", "web", client.Scale{Reset: true}))
 		has(1, limits(1, 3))
 
-		succeeded(r, r.deploy("shop", manifest(1, "")))
+		succeeded(r, r.deploy("shop", bare(1, "")))
 		scale("max=10", 400, `^service "web" is not autoscaled`)
 		has(1, "")
 	})

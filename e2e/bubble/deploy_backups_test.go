@@ -20,7 +20,7 @@ func migrating(version int, broken bool, extra string) string {
 		command += ", exit, '1'"
 	}
 	text := manifest(1, volume+"    command: ["+command+"]\n"+extra)
-	return strings.Replace(text, "  web:\n    image: app\n", fmt.Sprintf("  web:\n    image: app:%d\n", version), 1)
+	return strings.Replace(text, "image: app\n", fmt.Sprintf("image: app:%d\n", version), 1)
 }
 
 // begin starts to deploy a manifest as the app shop, after something has happened between its build and its promotion.

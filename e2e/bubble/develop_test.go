@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -53,7 +54,9 @@ func TestAppsOfDevelopersReturn(t *testing.T) {
 		}},
 		"an app that runs": {func(r *rack) { succeeded(r, r.deploy("shop", manifest(2, ""))) }, func(r *rack) bool {
 			services, err := r.Services(r.ctx, "shop")
-			return err == nil && services[0].Ready == 2 && services[0].Count == 2
+			return err == nil && slices.ContainsFunc(services, func(s api.ServiceInfo) bool {
+				return s.Name == "web" && s.Ready == 2 && s.Count == 2
+			})
 		}},
 		"an app that has only an environment": {func(r *rack) {
 			r.must(r.CreateApp(r.ctx, "shop"))

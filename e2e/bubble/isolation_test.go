@@ -58,13 +58,13 @@ func (f *firewall) knows(name string) (n int) {
 }
 
 func allowing(list string) string {
-	return strings.Replace(manifest(1, ""), "    port:", "    allow: "+list+"\n    port:", 1)
+	return strings.Replace(bare(1, ""), "    port:", "    allow: "+list+"\n    port:", 1)
 }
 
 func TestNodesLearnWhoMayCallWhom(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		f := &r.machines["n1"].firewall
-		succeeded(r, r.deploy("shop", manifest(2, "")))
+		succeeded(r, r.deploy("shop", bare(2, "")))
 		if f.knows("shop/web") != 0 {
 			t.Error("an open rack sends the addresses of its processes")
 		}
@@ -77,7 +77,7 @@ func TestNodesLearnWhoMayCallWhom(t *testing.T) {
 		r.startServer()
 		r.must(nil, r.DeleteApp(r.ctx, "shop"))
 		r.await("the end of its addresses", time.Minute, func() bool { return f.knows("shop/web") == 0 && f.knows("bank/web") == 1 })
-		succeeded(r, r.deploy("bank", manifest(1, "")))
+		succeeded(r, r.deploy("bank", bare(1, "")))
 		r.await("an open rack", time.Minute, func() bool {
 			return f.knows("bank/web") == 0 && f.refuses("blog", "bank", "web") == isolation.None
 		})
@@ -106,7 +106,7 @@ func TestLinksAndCallsFollowTokens(t *testing.T) {
 		f := &r.machines["n1"].firewall
 		succeeded(r, r.deploy("cache", "resources:\n  cache:\n    type: memcached\n"))
 		for _, app := range []api.AppName{"shop", "blog", "bank"} {
-			succeeded(r, r.deploy(app, manifest(1, "")))
+			succeeded(r, r.deploy(app, bare(1, "")))
 		}
 		link, err := r.Link(r.ctx, "cache", "shop", "")
 		r.must(nil, err)

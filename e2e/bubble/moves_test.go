@@ -15,7 +15,7 @@ import (
 // stored returns a manifest whose service uses a database of a type.
 func stored(kind string) string {
 	return "resources:\n  database: {type: " + kind + "}\n" +
-		strings.Replace(manifest(1, "timers:\n  report: {schedule: '0 0 1 1 *', command: exit 0, service: web}\n"), "  web:\n", "  web:\n    resources: [database]\n", 1)
+		strings.Replace(bare(1, "timers:\n  report: {schedule: '0 0 1 1 *', command: exit 0, service: web}\n"), "  web:\n", "  web:\n    resources: [database]\n", 1)
 }
 
 // quiet is a client.Step that says nothing.
@@ -46,7 +46,7 @@ func TestADatabaseMoves(t *testing.T) {
 			t.Errorf("without an account: %v", err)
 		}
 		r.must(r.SetAWS(r.ctx, account, awsfake.SecretKey))
-		succeeded(r, r.deploy("blog", manifest(1, "resources:\n  cache: {type: redis}\n")))
+		succeeded(r, r.deploy("blog", bare(1, "resources:\n  cache: {type: redis}\n")))
 		if _, err := r.PlanMove(r.ctx, "blog", "cache", managed.ToAWS); err == nil || !strings.Contains(err.Error(), "AWS lets nobody copy its data") {
 			t.Errorf("a cache: %v", err)
 		}

@@ -28,7 +28,7 @@ func (m *machine) running() (n int) {
 // because other nodes have replaced them. It cannot join again.
 func TestARemovedNodeEndsWhatItRuns(t *testing.T) {
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(4, "")))
+		succeeded(r, r.deploy("shop", bare(4, "")))
 		m := r.machines["n1"]
 		m.stop() // only the agent; the containers keep running
 		if m.running() == 0 {

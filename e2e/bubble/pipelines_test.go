@@ -100,9 +100,9 @@ func TestAPipelinePromotesThroughItsGates(t *testing.T) {
 		r.fails(api.CodeInvalid, "circle")(nil, r.SetPipeline(r.ctx, "staging", api.Pipeline{From: "production"}))
 		r.fails(api.CodeConflict, "no build with a verified receipt")(ann.PromoteFrom(r.ctx, "production", "", false))
 
-		r.stage(ann, "older", manifest(1, ""))
+		r.stage(ann, "older", bare(1, ""))
 		older := r.proposal(api.ProposalWaiting)
-		image := r.stage(ann, "newer", manifest(1, ""))
+		image := r.stage(ann, "newer", bare(1, ""))
 		r.fails(api.CodeConflict, "stale")(bob.Approve(r.ctx, "production", older.ID))
 		p := r.proposal(api.ProposalWaiting)
 		r.fails(api.CodeDenied, "has a part in")(ann.Approve(r.ctx, "production", p.ID))
@@ -122,15 +122,15 @@ func TestAPipelinePromotesThroughItsGates(t *testing.T) {
 
 		// No other way leads there.
 		r.fails(api.CodeConflict, "takes only builds that run in staging")(ann.CreateBuild(r.ctx, "production",
-			client.Build{Manifest: manifest(1, ""), Options: api.BuildOptions{Promote: true}}))
-		r.must(ann.CreateBuild(r.ctx, "production", client.Build{Manifest: manifest(2, "")}))
+			client.Build{Manifest: bare(1, ""), Options: api.BuildOptions{Promote: true}}))
+		r.must(ann.CreateBuild(r.ctx, "production", client.Build{Manifest: bare(2, "")}))
 		r.await("build", time.Minute, func() bool { b, _ = r.Build(r.ctx, "production", ""); return b.Release != "" })
 		r.fails(api.CodeConflict, "takes only builds")(r.Promote(r.ctx, "production", string(b.Release)))
 		r.fails(api.CodeConflict, "takes only builds")(r.Rollback(r.ctx, "production", string(b.Release)))
 		r.fails(api.CodeConflict, "has gates")(nil, ann.DeleteApp(r.ctx, "production"))
 
 		succeeded(r, r.set("staging", map[string]string{"VERSION": "broken"}))
-		r.stage(ann, "broken", manifest(1, ""))
+		r.stage(ann, "broken", bare(1, ""))
 		r.mentions("the cause", r.proposal(api.ProposalFailed).Cause, "test 1 has failed with exit code 1")
 		r.deploymentsAre(1)
 	})
@@ -139,13 +139,13 @@ func TestAPipelinePromotesThroughItsGates(t *testing.T) {
 func TestDeploymentsWaitForASecondPersonAndAFreeze(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		ann, bob := r.person("ann", api.RoleDeployer), r.person("bob", api.RoleDeployer)
-		first := r.deploy("production", manifest(1, ""))
+		first := r.deploy("production", bare(1, ""))
 		second := r.set("production", map[string]string{"VERSION": "two"})
 		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{Approval: true, Approvers: []string{"ann", "bob"}}))
 		chat, stop := r.hook(named("production", "chat"))
 		defer stop()
 		r.must(ann.CreateBuild(r.ctx, "production",
-			client.Build{Manifest: manifest(2, ""), Options: api.BuildOptions{Promote: true}}))
+			client.Build{Manifest: bare(2, ""), Options: api.BuildOptions{Promote: true}}))
 		p := r.proposal(api.ProposalWaiting)
 		r.fails(api.CodeConflict, string(p.ID))(r.Promote(r.ctx, "production", ""))
 		r.fails(api.CodeDenied, "has a part in")(ann.Approve(r.ctx, "production", p.ID))
@@ -181,7 +181,7 @@ func TestDeploymentsWaitForASecondPersonAndAFreeze(t *testing.T) {
 func TestAProposalActsAfterItsApprovalAndABackup(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		agent := r.person("agent", api.RoleProposer)
-		succeeded(r, r.deploy("production", manifest(1, volume)))
+		succeeded(r, r.deploy("production", bare(1, volume)))
 		succeeded(r, r.set("production", map[string]string{"VERSION": "secret"}))
 		propose := func(c api.ProposedChange) api.Proposal {
 			t.Helper()
@@ -226,7 +226,7 @@ func TestAProposalActsAfterItsApprovalAndABackup(t *testing.T) {
 func TestABackupPrecedesAnApprovedDeploymentWithHooks(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		ann := r.person("ann", api.RoleDeployer)
-		succeeded(r, r.deploy("production", manifest(1, volume)))
+		succeeded(r, r.deploy("production", bare(1, volume)))
 		records, err := r.VolumeRecords(r.ctx, "production")
 		r.must(nil, err)
 		r.write(records[0], "a", "old")
@@ -241,10 +241,10 @@ func TestABackupPrecedesAnApprovedDeploymentWithHooks(t *testing.T) {
 			r.must(nil, err)
 			return p, d, backups
 		}
-		if p, _, backups := approved(manifest(1, volume+"    command: serve 2\n")); p.Irreversible || len(backups) > 0 {
+		if p, _, backups := approved(bare(1, volume+"    command: serve 2\n")); p.Irreversible || len(backups) > 0 {
 			t.Errorf("a deployment without hooks has %+v: %+v", backups, p)
 		}
-		p, d, backups := approved(manifest(1, volume+"    hooks: {before-promote: [exit, '0']}\n"))
+		p, d, backups := approved(bare(1, volume+"    hooks: {before-promote: [exit, '0']}\n"))
 		if len(backups) != 1 || backups[0].ID != p.Backup || !backups[0].Status.Kept() {
 			t.Fatalf("no backup precedes %+v: %+v", p, backups)
 		}
@@ -261,7 +261,7 @@ func TestAProposerLearnsNoValueFromAManifest(t *testing.T) {
 			r.must(r.CreateApp(r.ctx, app))
 			r.must(r.SetEnv(r.ctx, app, client.EnvChange{Set: map[string]string{"NAME": name}}))
 		}
-		r.stage(r.Client, "one", manifest(1, "    constraints: [\"node.name != ${NAME}\"]\n    domain: ${NAME}.example.com\n"))
+		r.stage(r.Client, "one", bare(1, "    constraints: [\"node.name != ${NAME}\"]\n    domain: ${NAME}.example.com\n"))
 		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{From: "staging"}))
 		p, err := agent.Propose(r.ctx, "production", api.ProposedChange{Kind: api.ProposePromotion})
 		r.must(nil, err)
@@ -279,11 +279,11 @@ func TestAnAutomaticPipelineWaitsForAHealthyBuild(t *testing.T) {
 		ann := r.person("ann", api.RoleDeployer)
 		r.must(r.CreateApp(r.ctx, "staging"))
 		r.must(r.CreateApp(r.ctx, "production"))
-		r.stage(r.Client, "first", manifest(1, ""))
+		r.stage(r.Client, "first", bare(1, ""))
 		first, _ := r.App(r.ctx, "staging")
 		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{From: "staging", Automatic: true, Wait: 3 * time.Minute}))
 		r.must(r.SetEnv(r.ctx, "staging", client.EnvChange{Set: map[string]string{"MODE": "fades"}}))
-		r.stage(r.Client, "second", manifest(1, ""))
+		r.stage(r.Client, "second", bare(1, ""))
 		time.Sleep(5 * time.Minute) // virtual time
 		r.deploymentsAre(0)
 		r.must(r.SetEnv(r.ctx, "production", client.EnvChange{Set: map[string]string{"VERSION": "new"}})) // it is proposed again

@@ -108,7 +108,7 @@ func TestAPreviewMountsNoNFSServer(t *testing.T) {
 			map[string]string{"VERSION": "good"}, nil))
 		const nfs = "    volumeOptions:\n      - nfs: {server: files.invalid, path: /exports/shop, mountPath: /data}\n"
 		for _, more := range []string{"", "    command: serve 2\n"} {
-			f.becomes(f.propose(1, 1, manifest(1, nfs+more)+"  worker:\n    image: other\n"+nfs), api.RunLive, "success")
+			f.becomes(f.propose(1, 1, bare(1, nfs+more)+"  worker:\n    image: other\n"+nfs), api.RunLive, "success")
 		}
 		volumes, err := r.VolumeRecords(r.ctx, "shop-pr-1")
 		if err != nil || len(volumes) != 1 {

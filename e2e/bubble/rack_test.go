@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -237,14 +238,14 @@ func (r *rack) set(app api.AppName, env map[string]string) api.Deployment {
 	return r.promote(app, string(release.ID))
 }
 
-// processes lists the live processes of an app.
+// processes lists the live processes of an app, without the usual parts.
 func (r *rack) processes(app api.AppName) []api.ProcessInfo {
 	r.t.Helper()
 	list, err := r.Processes(r.ctx, client.ProcessFilter{App: app})
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return list
+	return slices.DeleteFunc(list, func(p api.ProcessInfo) bool { return isUsual(p.Service) })
 }
 
 // await lets time pass until a condition holds. Each look takes processor time, so the longer it takes, the rarer they are.

@@ -12,7 +12,7 @@ import (
 func TestRestartOfAResource(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		const restart = "slipway restart resource-cache -a shop"
-		succeeded(r, r.deploy("shop", "resources:\n  cache: {type: redis}\n"+manifest(1, "")))
+		succeeded(r, r.deploy("shop", "resources:\n  cache: {type: redis}\n"+bare(1, "")))
 		before, err := r.Resource(r.ctx, "shop", "cache")
 		r.must(before, err)
 		r.types(restart, "OK")

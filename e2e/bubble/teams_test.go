@@ -37,7 +37,7 @@ func (r *rack) fails(code api.Code, text string) func(any, error) {
 }
 
 func sized(copies int, more string) string {
-	return strings.Replace(manifest(1, ""), "    scale: 1\n", fmt.Sprintf("    scale: {count: %d, cpu: 100, memory: 64}\n%s", copies, more), 1)
+	return strings.Replace(bare(1, ""), "    scale: 1\n", fmt.Sprintf("    scale: {count: %d, cpu: 100, memory: 64}\n%s", copies, more), 1)
 }
 
 func TestTeamsSeeAndReachOnlyTheirApps(t *testing.T) {

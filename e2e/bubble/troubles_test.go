@@ -95,7 +95,7 @@ func TestAllTellTheSameTroubles(t *testing.T) {
 		for i := range 61 {
 			r.must(r.CreateApp(r.ctx, api.AppName(fmt.Sprint("app", i))))
 		}
-		succeeded(r, r.deploy("zoo", manifest(1, "")))
+		succeeded(r, r.deploy("zoo", bare(1, "")))
 		r.troublesAre(get)
 
 		m := r.machines["n1"]

@@ -46,7 +46,7 @@ func (r *rack) remove(app api.AppName) {
 // with its environment and its domain. A new app of the same name gets none of this.
 func TestADeletedAppComesBackWithItsVolumes(t *testing.T) {
 	inBubble(t, []string{"n1", "n2", "n3"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(1, "    domain: www.example.com\n"+volume)))
+		succeeded(r, r.deploy("shop", bare(1, "    domain: www.example.com\n"+volume)))
 		succeeded(r, r.set("shop", map[string]string{"VERSION": "two"}))
 		home := r.processes("shop")[0].Node
 		file := r.machines[home].keep("kept")
@@ -61,7 +61,7 @@ func TestADeletedAppComesBackWithItsVolumes(t *testing.T) {
 		}
 		id := deleted[0].ID
 
-		succeeded(r, r.deploy("shop", manifest(3, volume)))
+		succeeded(r, r.deploy("shop", bare(3, volume)))
 		if again, err := r.Volumes(r.ctx, "shop"); err != nil || len(again) == 0 || !exists(file) {
 			t.Errorf("volumes of the next app %+v, %v; the file is there: %v", again, err, exists(file))
 		}
@@ -107,7 +107,7 @@ func (r *rack) nightFor(d time.Duration) {
 // was off at that time.
 func TestTheVolumesOfADeletedAppGoAfterADay(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(1, volume)))
+		succeeded(r, r.deploy("shop", bare(1, volume)))
 		file := r.machines["n1"].keep("kept")
 		r.remove("shop")
 		r.nightFor(23 * time.Hour)

@@ -73,7 +73,7 @@ services: {web: {image: app, port: 3000, environment: [KEY, "ALL=${KEY} ${HEX} $
 func TestALoginStaysWithItsData(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		text := func(db, more string) string {
-			return "resources:\n  cache: {type: redis, login: {password: '${CACHE:-}'}}\n" + db + "\n" + manifest(1, more)
+			return "resources:\n  cache: {type: redis, login: {password: '${CACHE:-}'}}\n" + db + "\n" + bare(1, more)
 		}
 		const own = "  db: {type: postgres, login: {user: wiki, password: '${PW:-one}'}}"
 		build := func(text string) error {

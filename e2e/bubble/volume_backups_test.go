@@ -91,7 +91,7 @@ func says(t *testing.T, err error, text string) {
 // TestALostVolumeComesBackFromTheNight follows the advice for a lost node, and then restores into another app.
 func TestALostVolumeComesBackFromTheNight(t *testing.T) {
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(1, volume)))
+		succeeded(r, r.deploy("shop", bare(1, volume)))
 		home := r.readyOn(1)
 		r.write(r.volume(), "uploads/a", "precious")
 		r.nightFor(25 * time.Hour)
@@ -113,10 +113,10 @@ func TestALostVolumeComesBackFromTheNight(t *testing.T) {
 			t.Errorf("the same files on another node: %+v, in %q", b, r.inVault("packs"))
 		}
 
-		succeeded(r, r.deploy("copy", manifest(0, volume)))
+		succeeded(r, r.deploy("copy", bare(0, volume)))
 		v, err = r.restoreVolume("copy", client.VolumeRestore{From: "shop", Volume: first.ID})
 		r.must(nil, err)
-		succeeded(r, r.deploy("copy", manifest(1, volume)))
+		succeeded(r, r.deploy("copy", bare(1, volume)))
 		if v = r.record("copy", v.ID); !v.Ready || v.Current.Backup == "" {
 			t.Fatalf("the other app: %+v", v)
 		}
@@ -127,7 +127,7 @@ func TestALostVolumeComesBackFromTheNight(t *testing.T) {
 // TestOnePathIsRestored: the rest stays, and a restore that cannot work stops nothing.
 func TestOnePathIsRestored(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(1, volume)))
+		succeeded(r, r.deploy("shop", bare(1, volume)))
 		r.readyOn(1)
 		v, outside := r.volume(), t.TempDir()
 		for _, name := range []string{"db", "db-wal", "other", "deep/er/a", "deep/er/b", "linked/a"} {
@@ -166,7 +166,7 @@ func TestOnePathIsRestored(t *testing.T) {
 // backup does without it.
 func TestADamagedPackIsFoundAndHealed(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(1, volume)))
+		succeeded(r, r.deploy("shop", bare(1, volume)))
 		r.readyOn(1)
 		v := r.volume()
 		r.write(v, "a", "precious")
@@ -200,7 +200,7 @@ func TestADamagedPackIsFoundAndHealed(t *testing.T) {
 // TestEachCopyHasItsOwnBackup: a restore of one copy leaves the other alone.
 func TestEachCopyHasItsOwnBackup(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(2, volume+"    stateful: true\n")))
+		succeeded(r, r.deploy("shop", bare(2, volume+"    stateful: true\n")))
 		all, err := r.VolumeRecords(r.ctx, "shop")
 		r.must(nil, err)
 		for _, v := range all {

@@ -54,7 +54,7 @@ func (r *router) answers() bool {
 func TestADrainMovesDatabasesAndVolumes(t *testing.T) {
 	need.Race(t)
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		r.onFirstNode("resources: {database: {type: postgres}}\n" + manifest(1, volume))
+		r.onFirstNode("resources: {database: {type: postgres}}\n" + bare(1, volume))
 		r.slowStop()
 		all, err := r.VolumeRecords(r.ctx, "shop")
 		r.must(nil, err)
@@ -114,7 +114,7 @@ func TestAnInterruptedMoveLeavesTheOldData(t *testing.T) {
 }
 
 func (r *rack) interruptMove(status api.MoveStatus, fault func(*rack)) {
-	r.onFirstNode(manifest(1, volume))
+	r.onFirstNode(bare(1, volume))
 	r.slowStop()
 	r.write(r.volume(), "a", "precious")
 	var oneOff api.ProcessInfo
@@ -150,7 +150,7 @@ func (r *rack) interruptMove(status api.MoveStatus, fault func(*rack)) {
 // TestAOneOffWaitsForTheMove: one that is asked for in the pause gets the new generation.
 func TestAOneOffWaitsForTheMove(t *testing.T) {
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		r.onFirstNode(manifest(1, volume))
+		r.onFirstNode(bare(1, volume))
 		r.slowStop()
 		r.must(r.MoveVolume(r.ctx, "shop", r.volume().ID, "n2"))
 		r.awaitMove(api.MovePaused)
@@ -165,7 +165,7 @@ func TestAOneOffWaitsForTheMove(t *testing.T) {
 // TestDataWithoutRoomStay: a move by hand is refused, and a drain says so and goes on when there is room.
 func TestDataWithoutRoomStay(t *testing.T) {
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		r.onFirstNode(manifest(1, volume))
+		r.onFirstNode(bare(1, volume))
 		id, before := r.volume().ID, r.processes("shop")[0].ID
 		r.must(r.UpdateNode(r.ctx, "n2", client.NodeChange{Cordoned: new(true)}))
 		for node, want := range map[string]string{"n1": "already", "n2": "takes no new processes", "n3": "not found"} {

@@ -3,6 +3,7 @@ package bubble
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,10 +11,11 @@ import (
 	"slipway/api"
 )
 
-// volume returns the only record of the app shop.
+// volume returns the only record of the app shop, besides those of the usual parts.
 func (r *rack) volume() api.VolumeStatus {
 	r.t.Helper()
 	all, err := r.VolumeRecords(r.ctx, "shop")
+	all = slices.DeleteFunc(all, func(v api.VolumeStatus) bool { return isUsual(v.Service) })
 	if err != nil || len(all) != 1 {
 		r.t.Fatalf("volumes %+v, %v", all, err)
 	}
@@ -45,7 +47,7 @@ func (r *rack) advises(command string) {
 // comes back after all, its data can be used again for a day from then, however long it was away.
 func TestAServiceStartsAgainWithoutItsLostVolume(t *testing.T) {
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(1, volume)))
+		succeeded(r, r.deploy("shop", bare(1, volume)))
 		home, id := r.readyOn(1), r.volume().ID
 		file := home.keep("kept")
 		home.powerOff()
@@ -87,7 +89,7 @@ func TestAServiceStartsAgainWithoutItsLostVolume(t *testing.T) {
 // TestAServiceWaitsForItsDisk: a node boots without the directory of its volumes, and gets it later.
 func TestAServiceWaitsForItsDisk(t *testing.T) {
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", manifest(1, volume)))
+		succeeded(r, r.deploy("shop", bare(1, volume)))
 		home := r.readyOn(1)
 		file, disk := home.keep("kept"), filepath.Join(home.dir, "volumes")
 		unmount := func() {
