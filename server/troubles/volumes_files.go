@@ -48,8 +48,8 @@ func (s *search) blameImage(t *api.Trouble, x *service) {
 	}
 	for _, r := range s.v.RecordedVolumes(x.spec.HomeIn(x.app.Name)) {
 		if b := s.v.WayBack(r); b != nil && len(steps.FailedOn(s.v, d, r)) > 0 {
-			t.Evidence = append(t.Evidence, fmt.Sprintf("deployment %s may have changed its volumes; backup %s of %s is from before",
-				b.Deployment, b.ID, stamp(b.Created)))
+			t.Evidence = append(t.Evidence, fmt.Sprintf(
+				"deployment %s may have changed its volumes; backup %s of %s is from before", b.Deployment, b.ID, stamp(b.Created)))
 			t.Next = append(t.Next, steps.RestoreCommand(s.v, r, b))
 			t.Advice = "The restore takes back what was written since the backup. The present data are kept for a day."
 		}

@@ -188,7 +188,8 @@ func (r *runner) prove(
 ) {
 	s, b := r.shelf(record.ID), &d.Backup
 	if b.Deployment != "" && b.Size > awaitedProofMax {
-		b.Status, b.Message = api.BackupUntried, fmt.Sprintf("deployment %s did not wait for a test of so much", b.Deployment)
+		b.Status = api.BackupUntried
+		b.Message = fmt.Sprintf("deployment %s did not wait for a test of so much", b.Deployment)
 		if b.Torn {
 			b.Message = tornMessage
 		}

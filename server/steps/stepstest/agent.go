@@ -59,7 +59,8 @@ func (r *Rack) register(id api.NodeID, boot string) {
 func (r *Rack) router(v *state.View, n *api.Node) {
 	var draining []api.ProcessID
 	for p := range v.LiveProcesses() {
-		if s := r.scripts[p.Release]; !isUsual(p.Service) && p.Desired == api.DesiredDrain && r.now.Before(p.DrainSince.Add(s.inFlight)) {
+		until := p.DrainSince.Add(r.scripts[p.Release].inFlight)
+		if !isUsual(p.Service) && p.Desired == api.DesiredDrain && r.now.Before(until) {
 			draining = append(draining, p.ID)
 		}
 	}
