@@ -148,9 +148,9 @@ func TestWhileADeploymentWaitsForItsBackup(t *testing.T) {
 	}{
 		"another leader": {func(r *rack) { r.stopServer(); r.startServer(); r.machines["n1"].startAgent() },
 			api.DeploySucceeded, ""},
-		"the node is away for a while": {func(r *rack) { time.Sleep(3 * time.Minute); r.machines["n1"].startAgent() },
+		"the node is away for a while": {func(r *rack) { time.Sleep(3 * time.Minute); r.machines["n1"].startAgent() }, // virtual time
 			api.DeploySucceeded, ""},
-		"the node stays away": {func(r *rack) { time.Sleep(11 * time.Minute); r.machines["n1"].startAgent() },
+		"the node stays away": {func(r *rack) { time.Sleep(11 * time.Minute); r.machines["n1"].startAgent() }, // virtual time
 			api.DeployFailed, "could not be backed up: the data of web are on node n1, which is down"},
 		"cancel": {func(r *rack) { r.must(r.CancelDeployment(r.ctx, "shop")); r.machines["n1"].startAgent() },
 			api.DeployCancelled, ""},
