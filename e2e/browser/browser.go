@@ -54,7 +54,7 @@ func Open(t *testing.T, server string, others ...string) *Browser {
 		chromedp.UserDataDir(t.TempDir()), chromedp.Env("TMPDIR=" + t.TempDir()),
 		chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.IgnoreCertErrors, // racks sign their own
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE *.localhost")}
+		chromedp.Flag("host-resolver-rules", "MAP *.localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")}
 	if os.Geteuid() == 0 {
 		options = append(options, isolated(t, append([]string{at.Host}, others...)))
 	}
@@ -77,6 +77,11 @@ func Open(t *testing.T, server string, others ...string) *Browser {
 // goes, Chromium gives up all that it loads.
 func isolated(t *testing.T, servers []string) chromedp.ExecAllocatorOption {
 	t.Helper()
+	for i, server := range servers {
+		if _, port, ok := strings.Cut(server, ".localhost:"); ok {
+			servers[i] = "127.0.0.1:" + port
+		}
+	}
 	network, err := hosts.Isolate(servers...)
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"slipway/e2e/browser"
 	"slipway/e2e/rig"
@@ -39,7 +40,7 @@ timers:
 exec httpd -f -p 3000 -h /www
 `,
 	"favicon.ico": "",
-	"index.html":  `<!doctype html><title>Guests</title><a href="/cgi-bin/guests?ada">Sign as ada</a>`,
+	"index.html":  `<!doctype html><title>Guests</title><a href="/cgi-bin/guests">Our guests</a>`,
 	"cgi-bin/guests": `#!/bin/sh
 if [ -n "$QUERY_STRING" ]; then
 	echo "INSERT INTO guests VALUES (:'name')" | psql "$DATABASE_URL" -q -v name="$QUERY_STRING"
@@ -81,11 +82,13 @@ func TestTheLifeOfAnApp(t *testing.T) {
 	a.BaseImages("postgres")
 	a.says(0, "deploy "+source(t), "web v1 is live")
 
+	a.answers("/cgi-bin/guests?ada", "rows: ada files: ada end")
 	t.Run("in a browser", func(t *testing.T) { app{a.On(t)}.isVisited() })
-	if !strings.Contains(a.Must("exec", "web", "-a", "guestbook", "--", "ls", "/cards"), "ada") { // no browser here
-		a.answers("/cgi-bin/guests?ada", "rows: ada files: ada end")
-	}
-	a.says(0, "timers run count", "rows: ada")
+	a.says(0, "timers run count", "OK")
+	a.Await("line of the timer", time.Minute, func() (string, bool) {
+		logs := a.Must("logs", "--no-follow", "-a", "guestbook")
+		return logs, strings.Contains(logs, "rows: ada")
+	})
 
 	a.says(10, "env set BROKEN=misconfigured --promote", "cannot go on: misconfigured", "is active again")
 	a.answers("/cgi-bin/guests", "rows: ada files: ada end")
@@ -96,7 +99,7 @@ func TestTheLifeOfAnApp(t *testing.T) {
 	a.answers("/cgi-bin/guests", "rows: ada files: ada end")
 }
 
-// isVisited signs the guestbook, and then looks at the app in the console.
+// isVisited reads the guestbook, and then looks at the app in the console.
 func (a app) isVisited() {
 	var console struct{ URL string }
 	if err := json.Unmarshal([]byte(a.Must("console", "--json")), &console); err != nil {
@@ -105,7 +108,7 @@ func (a app) isVisited() {
 	site := fmt.Sprintf("http://web.guestbook.localhost:%d", a.HTTP)
 	b := browser.Open(a.T, console.URL, strings.TrimPrefix(site, "http://"))
 	b.Go(site)
-	b.Click("Sign as ada")
+	b.Click("Our guests")
 	b.Await("rows: ada files: ada end")
 
 	b.Go(console.URL)
