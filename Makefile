@@ -17,7 +17,7 @@ export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ld
 ## up: start a rack and deploy examples/hello; DOMAIN=apps.example.com opens it to the world
 ifdef DOMAIN
 up: node build deb
-	apt-get install -y --allow-downgrades "./$$(ls -t bin/slipway_*.deb | head -n 1)"
+	apt-get install -y --no-remove --allow-downgrades "./$$(ls -t bin/slipway_*.deb | head -n 1)"
 	slipwayd setup --domain '$(DOMAIN)'
 else
 up: node build
