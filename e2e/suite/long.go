@@ -103,7 +103,8 @@ func table(jobs []job, out io.Writer) error {
 	for _, j := range jobs {
 		r := readRecord(j)
 		count[r.Outcome]++
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", j.name, r.Outcome, r.Took.Round(time.Second), r.At.Format("Jan 2 15:04"), r.Note)
+		took, when := r.Took.Round(time.Second), r.At.Format("Jan 2 15:04")
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", j.name, r.Outcome, took, when, r.Note)
 	}
 	if err := w.Flush(); err != nil {
 		return err

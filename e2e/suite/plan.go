@@ -94,7 +94,8 @@ func ciJobs(all packages, turn int) []job {
 // the other folders mostly drive programs, which the detector does not see.
 func (p pkg) racedWhole() bool {
 	top, _, _ := strings.Cut(p.path, "/")
-	return p.goroutines && !p.racedInPart() && slices.Contains([]string{"agent", "api", "raftstore", "runtime", "server"}, top)
+	product := slices.Contains([]string{"agent", "api", "raftstore", "runtime", "server"}, top)
+	return product && p.goroutines && !p.racedInPart()
 }
 
 func (p pkg) racedInPart() bool {
