@@ -6,17 +6,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
 	"slipway/e2e/need"
 )
 
-var only = flag.String("mutant", "", "try this one only")
+var only = flag.String("mutant", "", "try only the bugs with these names")
 
-// TestMutants requires that each bug makes its test fail, and that what failed passes without the bug.
+// TestMutants requires that each bug makes a test of make test fail, and that this test passes without the bug.
 func TestMutants(t *testing.T) {
 	need.Long(t)
 	root, err := filepath.Abs("../..")
@@ -28,81 +26,46 @@ func TestMutants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests := map[string]string{} // by package
-	var (
-		mu    sync.Mutex
-		finds = map[Finder]bool{} // what failed with a bug
-	)
-	t.Run("bug", func(t *testing.T) {
-		for i, m := range Mutants {
-			if *only != "" && m.Name != *only {
-				continue
-			}
-			if tests[m.Package] == "" {
-				tests[m.Package] = filepath.Join(dir, fmt.Sprintf("%d.test", i))
-				if err := build(root, list, m.Package, tests[m.Package]); err != nil {
-					t.Fatal(err)
-				}
-			}
-			program := tests[m.Package]
-			t.Run(m.Name, func(t *testing.T) {
-				t.Parallel()
-				out, found := m.find(root, program, i+1)
-				if !found {
-					t.Fatalf("%s %s %s does not find it", m.Package, m.Run, m.Args)
-				}
-				by := m.failed(out)
-				t.Logf("found by %s %s", by.Run, by.Args)
-				mu.Lock()
-				defer mu.Unlock()
-				finds[by] = true
-			})
+	programs := map[string]string{} // the tests, by package
+	finders := map[Finder]bool{}
+	for i, m := range Mutants {
+		if *only != "" && !strings.Contains(*only, m.Name) {
+			continue
 		}
-	})
-	for f := range finds {
-		t.Run("no bug, "+f.Package+" "+f.Run+" "+f.Args, func(t *testing.T) {
+		if programs[m.Package] == "" {
+			programs[m.Package] = filepath.Join(dir, fmt.Sprintf("%d.test", i))
+			if err := build(root, list, m.Package, programs[m.Package]); err != nil {
+				t.Fatal(err)
+			}
+		}
+		finders[m.Finder] = true
+		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			out, failed := f.find(root, tests[f.Package], 0)
-			if failed || strings.Contains(out, "no tests to run") {
-				t.Fatalf("it does not pass without a bug:\n%s", out)
+			if out, failed := m.run(root, programs[m.Package], i+1); !failed {
+				t.Errorf("%s %s does not find it:\n%s", m.Package, m.Test, out)
+			}
+		})
+	}
+	for f := range finders {
+		t.Run("no bug, "+f.Package+" "+f.Test, func(t *testing.T) {
+			t.Parallel()
+			if out, failed := f.run(root, programs[f.Package], 0); failed {
+				t.Errorf("it does not pass without a bug:\n%s", out)
 			}
 		})
 	}
 }
 
-// find runs the test with one bug enabled, or with none if bug is 0.
-func (f Finder) find(root, tests string, bug int) (out string, failed bool) {
-	limit := "-test.timeout=3m"
-	if bug == 0 { // nothing ends it early
-		limit = "-test.timeout=10m"
-	}
-	cmd := exec.Command(tests, append([]string{limit, "-test.run", f.Run}, strings.Fields(f.Args)...)...)
+// run runs the test as make test does, with one bug enabled, or with none if bug is 0. It ends at the first failure: a
+// rack with a bug may keep the simulator busy for minutes.
+func (f Finder) run(root, program string, bug int) (out string, failed bool) {
+	cmd := exec.Command(program, "-test.short", "-test.failfast", "-test.parallel=1", "-test.timeout=5m",
+		"-test.run=^"+f.Test+"$")
 	cmd.Dir = filepath.Join(root, f.Package)
-	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", bugVariable, bug))
+	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", bugVariable, bug), need.LongVariable+"=",
+		"RAPID_SEED=1", "RAPID_SHRINKTIME=1ms", "RAPID_NOFAILFILE=true")
 	b, err := cmd.CombinedOutput()
 	return string(b), err != nil
-}
-
-var (
-	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
-	failedCase = regexp.MustCompile(`To reproduce, specify .*(-rapid\.seed=\d+)`)
-)
-
-// failed returns the part of the test that failed: one seed of the simulator, or one case of a property.
-func (f Finder) failed(out string) Finder {
-	name := ""
-	for _, m := range failedTest.FindAllStringSubmatch(out, -1) {
-		if len(m[1]) > len(name) { // a test fails with each test within it
-			name = m[1]
-		}
-	}
-	if name != "" {
-		f.Run = "^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
-	}
-	if m := failedCase.FindStringSubmatch(out); m != nil {
-		f.Args = m[1] + " -rapid.nofailfile -rapid.checks 1"
-	}
-	return f
 }
 
 // TestTableIsTrue: the text that a bug replaces still occurs exactly once in its file, and inside a function. There are

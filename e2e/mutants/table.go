@@ -9,90 +9,72 @@ type Mutant struct {
 	Finder
 }
 
-// Finder is a test that fails because of the bug.
+// Finder is a test of make test that fails because of the bug, with the seeds and sizes that it has there.
 type Finder struct {
 	Package string // relative to the root
-	Run     string // the flag of go test
-	Args    string // flags of the test itself
+	Test    string
 }
 
-// storm runs the simulator with all faults. It tries one seed after another until one finds the bug. Which seed that
-// is changes with every wait in the product; the rarest bug here shows in one of six seeds. from is a seed that found
-// it. Beginning there only saves time: a rack with a bug may keep the simulator busy for minutes before it breaks.
-func storm(from string) Finder {
-	return Finder{"./cmd/slipwayd/sim", "^TestFaults$", "-seed " + from + " -tries 20"}
-}
+// The simulator with all faults: for a rack, and for a database with standbys.
+var storm, ledger = scenario("TestFaults"), scenario("TestStandbys")
 
-// ledger is storm for a database with standbys.
-func ledger(from string) Finder {
-	return Finder{"./cmd/slipwayd/sim", "^TestStandbys$", "-seed " + from + " -tries 40"}
-}
-
-// scenario runs one scenario in the simulator, with no faults except its own.
-func scenario(run string) Finder { return Finder{"./cmd/slipwayd/sim", "^" + run + "$", ""} }
-
-// property runs a property test (rapid) with a fixed seed.
-func property(pkg, run string) Finder { return propertyFrom("7", pkg, run) }
-
-func propertyFrom(seed, pkg, run string) Finder {
-	return Finder{pkg, "^" + run + "$",
-		"-rapid.seed " + seed + " -rapid.nofailfile -rapid.checks 1500 -rapid.shrinktime 1ms"}
-}
+// scenario is a test of the simulator.
+func scenario(test string) Finder { return Finder{"./cmd/slipwayd/sim", test} }
 
 // Mutants are all bugs.
 var Mutants = []Mutant{
 	// The replicated log.
 	{"vote without a sync", "cmd/slipwayd/sim/raft.go", "s.disk.term, s.disk.vote = s.term, s.vote\n\treturn true",
-		"return true", storm("5")},
+		"return true", storm},
 	{"answer before the entry is on disk", "cmd/slipwayd/sim/raft.go",
 		"\tknown := prev + uint64(len(entries))\n\ts.sync(func() {",
-		"\tknown := prev + uint64(len(entries))\n\ts.later(0, func() {", storm("2")},
+		"\tknown := prev + uint64(len(entries))\n\ts.later(0, func() {", storm},
 	{"vote twice in a term", "cmd/slipwayd/sim/raft.go", "s.vote != \"\" && s.vote != c.name || behind", "behind",
-		storm("6")},
+		storm},
 	{"vote for one that is behind", "cmd/slipwayd/sim/raft.go", "s.vote != c.name || behind {",
-		"s.vote != c.name || behind && term == 0 {", storm("1")},
+		"s.vote != c.name || behind && term == 0 {", storm},
 	{"commit without a majority", "cmd/slipwayd/sim/raft.go", "index := have[(len(have)-1)/2]",
-		"index := have[len(have)-1]", storm("1")},
+		"index := have[len(have)-1]", storm},
 
 	// Machines.
 	{"a new leader does not wait for agents", "server/steps/liveness/step.go", "searchFactor * limit}",
-		"limit}", Finder{"./server/steps/liveness", ".", ""}},
+		"limit}", Finder{"./server/steps/liveness", "TestStep"}},
 	{"a full disk keeps a database from its data", "scheduler/search.go", "!ok || !s.sh.suitsButForDisk(i)",
-		"!ok || s.sh.nodeResults[i].why != candidate", Finder{"./scheduler", "^TestTranscripts$", ""}},
+		"!ok || s.sh.nodeResults[i].why != candidate", Finder{"./scheduler", "TestTranscripts"}},
 
 	// The state.
 	{"accept a stale plan", "raftstore/state/plan.go", "case !ask.Fits(n.Available().Sub(used.Amount)):",
-		"case ask.CPU < 0:", property("./raftstore/state", "TestReplicasStayEqual")},
+		"case ask.CPU < 0:", Finder{"./raftstore/state", "TestReplicasStayEqual"}},
 	{"place a slot twice", "raftstore/state/plan.go", "case shared.live.has(cp.Slot):",
-		"case shared.live.has(cp.Slot) && cp.Slot < 0:", propertyFrom("1", "./raftstore/state", "TestReplicasStayEqual")},
+		"case shared.live.has(cp.Slot) && cp.Slot < 0:", Finder{"./raftstore/state", "TestReplicasStayEqual"}},
 	{"states go back", "raftstore/state/process.go", "case !p.Observed.State.CanMove(status.State):",
 		"case p.Observed.State.Ended() && !status.State.Ended():",
-		property("./raftstore/state", "TestProcessStatesNeverGoBack")},
+		Finder{"./raftstore/state", "TestProcessStatesNeverGoBack"}},
 	{"drop a status", "raftstore/state/process.go", "\tnext.Observed = status\n",
 		"\tif status.State != api.StateExited {\n\t\tnext.Observed = status\n\t}\n",
 		scenario("TestRollingDeployKeepsTheMinimum")},
 	{"a snapshot forgets a table", "raftstore/state/snapshot.go",
 		"\t\tplain(c, \"request\", &c.requests),\n", "",
-		property("./raftstore/state", "TestReplicasStayEqual")},
+		Finder{"./raftstore/state", "TestReplicasStayEqual"}},
 	{"give back what was never taken", "raftstore/state/process_table.go", "\t\tc.reserve(old, -1)\n", "",
-		property("./raftstore/state", "TestReplicasStayEqual")},
+		Finder{"./raftstore/state", "TestReplicasStayEqual"}},
 	{"write to the tables of a view", "raftstore/state/process_slots.go", "\tif t.tx != c.tx {\n\t\tt = &tally{",
-		"\tif t.tx == 0 {\n\t\tt = &tally{", property("./raftstore/state", "TestReplicasStayEqual")},
+		"\tif t.tx == 0 {\n\t\tt = &tally{", Finder{"./raftstore/state", "TestReplicasStayEqual"}},
 	{"a lost node keeps its processes", "raftstore/state/node.go", "\tif n.Status == api.NodeDown {\n\t\tc.lose(",
 		"\tif n.Status == api.NodeDown && len(n.Labels) > 9 {\n\t\tc.lose(", scenario("TestNodeLossMovesCopies")},
 
 	// The scheduler.
 	{"ignore reserved resources", "scheduler/cluster.go", "classOf(n), n.Available(), statusOf(n)",
-		"classOf(n), n.Capacity, statusOf(n)", property("./scheduler", "TestPlansAreSafe")},
+		"classOf(n), n.Capacity, statusOf(n)", Finder{"./scheduler", "TestPlansAreSafe"}},
 	{"ignore a constraint", "scheduler/feasible.go", "if value, ok := n.Attribute(con.Attribute); !con.Holds(value, ok) {",
 		"if value, ok := n.Attribute(con.Attribute); ok && con.Operator == \"=\" && !con.Holds(value, ok) {",
-		property("./scheduler", "TestPlansAreSafe")},
+		Finder{"./scheduler", "TestPlansAreSafe"}},
 	{"place on a draining node", "scheduler/feasible.go", "case m.status == draining:",
-		"case m.status == draining && m.class < 0:", property("./scheduler", "TestPlansAreSafe")},
+		"case m.status == draining && m.class < 0:", Finder{"./scheduler", "TestPlansAreSafe"}},
 	{"lose a wake-up", "server/steps/steps.go", "if a.IsZero() || !b.IsZero() && b.Before(a) {",
 		"if !b.IsZero() && b.Before(a) {", scenario("TestNodeLossMovesCopies")},
 	{"two copies of a singleton", "scheduler/schedule.go", "case d.singleton && d.alive > 0:",
-		"case d.singleton && d.alive > 1:", property("./scheduler", "TestPlansAreSafe")},
+		"case d.singleton && d.alive > 1:", Finder{"./scheduler", "TestPlansAreSafe"}},
 	{"two copies on one volume", "server/steps/rollout/pace.go", "case spec.Alone(n):", "case spec.Singleton:",
 		scenario("TestOneCopyHasItsVolumeAlone")},
 	{"a successor does not wait for the volume", "scheduler/schedule.go", "case d.guarded && d.alive > 0:",
@@ -100,13 +82,13 @@ var Mutants = []Mutant{
 	{"a copy gets the volume of another", "scheduler/numbered.go", "home[slot] = cmp.Or(home[slot], node)",
 		"home[slot%3+1] = cmp.Or(home[slot%3+1], node)", scenario("TestCopiesKeepTheirVolumes")},
 	{"forget a node that changed", "scheduler/shape.go", "for _, i := range c.log[sh.seen-c.cut:] {",
-		"for _, i := range c.log[min(len(c.log), sh.seen-c.cut+1):] {", property("./scheduler", "TestKeptIsFresh")},
+		"for _, i := range c.log[min(len(c.log), sh.seen-c.cut+1):] {", Finder{"./scheduler", "TestKeptIsFresh"}},
 	{"not the best node", "scheduler/shape.go", "if child+1 < len(h) && c.before(h[child+1], h[child]) {",
-		"if child+1 < len(h) && c.before(h[child], h[child+1]) {", property("./scheduler", "TestBestIsBest")},
+		"if child+1 < len(h) && c.before(h[child], h[child+1]) {", Finder{"./scheduler", "TestBestIsBest"}},
 	{"the wrong copies make room", "scheduler/preempt.go", "if (!found || sum.compare(best.cost) < 0) && fits(set) {",
-		"if (!found || sum.compare(best.cost) > 0) && fits(set) {", property("./scheduler", "TestPreemptionIsLeastCostly")},
+		"if (!found || sum.compare(best.cost) > 0) && fits(set) {", Finder{"./scheduler", "TestPreemptionIsLeastCostly"}},
 	{"give a host port twice", "scheduler/feasible.go", "if held.HoldsPort(p.Host, p.Protocol) {",
-		"if held.HoldsPort(p.Host, p.Protocol) && p.Port < 0 {", property("./scheduler", "TestPlansAreSafe")},
+		"if held.HoldsPort(p.Host, p.Protocol) && p.Port < 0 {", Finder{"./scheduler", "TestPlansAreSafe"}},
 
 	// The leader's steps.
 	{"one copy too many", "server/steps/rollout/pace.go", "wantNew = min(b.n, max(fresh, b.n+b.surge-held))",
@@ -138,16 +120,16 @@ var Mutants = []Mutant{
 	{"remove copies that were needed a minute ago", "server/steps/autoscale/step.go", "now.Sub(h.began) >= window",
 		"now.Sub(h.began) >= 0", scenario("TestCopiesFollowTheLoad")},
 	{"drop lines for a wrong password", "agent/logdrains/next.go", "p.Limit = 1 //",
-		"if p.Limit = 1; lines > 0 {\n\t\t\treturn p, Decision{Refused: lines}\n\t\t} //", Finder{"./agent/logdrains", "^TestWhatFollowsFromAnAnswer$", ""}},
+		"if p.Limit = 1; lines > 0 {\n\t\t\treturn p, Decision{Refused: lines}\n\t\t} //", Finder{"./agent/logdrains", "TestWhatFollowsFromAnAnswer"}},
 	{"ask for a machine twice", "server/steps/pools/size.go", "return m.Phase.Coming() && (",
-		"return m.Phase.Coming() && m.Phase != pools.Asked && (", Finder{"./server/sizing", "^TestPoolsGrow$", ""}},
+		"return m.Phase.Coming() && m.Phase != pools.Asked && (", Finder{"./server/sizing", "TestPoolsGrow"}},
 	{"take a machine that still runs something", "server/steps/pools/advance.go", "\t\tlive = true\n",
-		"\t\tlive = len(n.RoutesDraining) > 0\n", Finder{"./server/sizing", "^TestPoolsGrow$", ""}},
+		"\t\tlive = len(n.RoutesDraining) > 0\n", Finder{"./server/sizing", "TestPoolsGrow"}},
 
 	{"a canary overlooks requests that hang", "server/steps/canary/judge.go", "t.Errors, t.Abandoned, t.ClientErrors}",
-		"t.Errors, 0, t.ClientErrors}", Finder{"./server/steps/canary", "^TestNext$", ""}},
+		"t.Errors, 0, t.ClientErrors}", Finder{"./server/steps/canary", "TestNext"}},
 	{"a canary does not see its database", "server/steps/rollout/canary.go", "return service == s.service && (",
-		"return s.service != \"\" && (", Finder{"./server", "^TestStories$/^canary", ""}},
+		"return s.service != \"\" && (", Finder{"./server", "TestStories"}},
 	{"forget to go back", "server/steps/rollout/step.go", "switch there := p.move(d.Previous) &&",
 		"switch there := p.move(d.Release) &&", scenario("TestBadReleasesFailFastAndGoBack")},
 	{"depend on the order of a map", "server/schedule.go",
@@ -158,73 +140,73 @@ var Mutants = []Mutant{
 	{"undo what an operator has set at AWS", "server/steps/managed/change.go",
 		"send, _ = w.kind.Changes(differs, t.Options)",
 		"send, _ = w.kind.Changes(w.kind.WithDefaults(w.options), t.Options)",
-		Finder{"./server/steps/managed", "^TestChanges$", ""}},
+		Finder{"./server/steps/managed", "TestChanges"}},
 	{"take a refused change for accepted", "server/steps/managed/change.go", "case a.Call == Change && accepted:",
-		"case a.Call == Change:", Finder{"./server/steps/managed", "^TestChanges$", ""}},
+		"case a.Call == Change:", Finder{"./server/steps/managed", "TestChanges"}},
 
 	// Troubles.
 	{"call a service well between two crashes", "server/troubles/services.go", "if l == nil && !missing {",
-		"if !missing {", Finder{"./server/troubles", "^TestCrashLoopIsOneTrouble$", ""}},
+		"if !missing {", Finder{"./server/troubles", "TestCrashLoopIsOneTrouble"}},
 	// Volumes.
 	{"use a database that is still being loaded", "raftstore/state/volume_restore.go",
 		"case !filled || p.Observed.State != api.StateExited:", "case !filled || p == nil:",
-		Finder{"./raftstore/state", "^TestARestoreSwitchesOnlyAtItsEnd$", ""}},
+		Finder{"./raftstore/state", "TestARestoreSwitchesOnlyAtItsEnd"}},
 	{"a move leaves the copies running", "raftstore/state/volume_move.go", "c.retire(p, r.Paused())", "_ = p",
 		scenario("TestADrainMovesTheVolumes")},
 	{"another image gets a volume before its backup", "server/steps/rollout/backups.go", "case len(unsaved) == 0:",
-		"case len(unsaved) >= 0:", Finder{"./e2e/bubble", "^TestWhileADeploymentWaitsForItsBackup$", ""}},
+		"case len(unsaved) >= 0:", Finder{"./e2e/bubble", "TestWhileADeploymentWaitsForItsBackup"}},
 	{"a backup freezes nothing", "agent/files/backup.go", "for id := range users {",
 		"for id := range map[api.ProcessID]bool{} {",
-		Finder{"./server/volumes", "^TestAFreezeHasALimit$", ""}},
+		Finder{"./server/volumes", "TestAFreezeHasALimit"}},
 	{"empty a database on the word of the servers", "agent/containers/expect.go", "if !exists(mark) {",
-		"if mark == \"\" {", Finder{"./agent/containers", "^TestOnlyAnUnfinishedFirstStartIsRemoved$", ""}},
+		"if mark == \"\" {", Finder{"./agent/containers", "TestOnlyAnUnfinishedFirstStartIsRemoved"}},
 
 	// Standbys.
 	{"promote the standby that is behind", "server/steps/standbys/switch.go", "cmp.Compare(c.answer.Position, furthest)",
-		"cmp.Compare(furthest, c.answer.Position)", ledger("1")},
+		"cmp.Compare(furthest, c.answer.Position)", ledger},
 	{"confirm standbys that lack commits", "server/steps/standbys/sync.go", "s.Sync && s.Flushed >= p.mark",
-		"s.Sync", ledger("1")},
+		"s.Sync", ledger},
 	{"forget a standby that leaves", "api/standby.go", "s.Status == StandbySync || s.Status == StandbyLeaving",
-		"s.Status == StandbySync", ledger("1")},
+		"s.Status == StandbySync", ledger},
 	{"stay safe after a promotion", "raftstore/state/standby_switch.go", "c.setSafe(r, false) // the other",
-		"c.setSafe(r, hasSync(r)) // the other", ledger("1")},
+		"c.setSafe(r, hasSync(r)) // the other", ledger},
 	{"fail over without asking every standby", "server/steps/standbys/switch.go",
 		"case (!fenced || !up) && !forced:\n\t\t\treturn nil",
-		"case !fenced && !forced:\n\t\t\tcmd.Fenced = append(cmd.Fenced, s.Number)\n\t\t\tcontinue", ledger("1")},
+		"case !fenced && !forced:\n\t\t\tcmd.Fenced = append(cmd.Fenced, s.Number)\n\t\t\tcontinue", ledger},
 
 	// Jobs.
 	{"a task that was told to stop has succeeded", "raftstore/state/job_tasks.go", "o.ExitCode == 0 && !o.Signalled &&",
-		"o.ExitCode == 0 &&", storm("1")},
+		"o.ExitCode == 0 &&", storm},
 	{"a lost task runs again in spite of rerun: false", "raftstore/state/job_tasks.go",
 		`unstarted := o.State == api.StateFailed && o.Addr == "" && o.Started.IsZero()`,
 		"unstarted := o.State != api.StateExited",
 		scenario("TestAtMostOnceOnARemovedNode")},
 	{"two processes for one task", "raftstore/state/job_tasks.go", "next.Task = j.Todo.Take()",
-		"next.Task = j.Todo.Take() &^ 1", storm("1")},
+		"next.Task = j.Todo.Take() &^ 1", storm},
 	{"forget a task that waits for its next try", "raftstore/state/job_tasks.go", "next.Try++\n\t\tj.runAgain(next)",
-		"next.Try++", storm("1")},
+		"next.Try++", storm},
 	{"a retry runs the tasks again that have succeeded", "raftstore/state/job.go", "c.saveJob(next)",
-		"next.Todo, next.Counts.Succeeded = ranges.Below(j.Spec.Tasks), 0\n\tc.saveJob(next)", storm("1")},
+		"next.Todo, next.Counts.Succeeded = ranges.Below(j.Spec.Tasks), 0\n\tc.saveJob(next)", storm},
 	{"a queue does not count the memory in use", "api/job.go", "(q.Memory-q.Used.Memory)/ask.Memory",
-		"q.Memory/ask.Memory", storm("1")},
+		"q.Memory/ask.Memory", storm},
 	{"a job waits without a reason", "server/jobs/step.go", "cmds = append(cmds, state.NoteJobs{Waits: part})",
-		"_ = part", storm("1")},
+		"_ = part", storm},
 	{"keep no room for a large task", "scheduler/tasks.go", "c.take(best, sh, grant)", "_ = grant",
 		scenario("TestALargeTaskDoesNotStarve")},
 
 	// Access.
 	{"a token follows the name of its app", "raftstore/state/app_life.go",
 		"return l.App == a.Name && l.Created.Equal(a.Created)", "return l.App == a.Name",
-		Finder{"./raftstore/state", "^TestTokensFollowApps$", ""}},
+		Finder{"./raftstore/state", "TestTokensFollowApps"}},
 
 	// Backups.
 	{"prove a backup that did not load", "server/backups/prove.go", "rehearse(b, source, sh, nil); err != nil {",
 		"rehearse(b, source, sh, nil); err != nil && b.Type == \"\" {",
-		Finder{"./server/backups", "^TestOnlyWhatWasComparedIsProved$", ""}},
+		Finder{"./server/backups", "TestOnlyWhatWasComparedIsProved"}},
 
 	// The agent.
 	{"ignore the stop", "agent/next.go", "case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != \"\":",
 		"case l.Unwanted || l.StopReason != \"\":", scenario("TestRollingDeployKeepsTheMinimum")},
 	{"keep what nobody wants", "agent/next.go", "case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason",
-		"case want.Desired == api.DesiredStop || l.StopReason", storm("4")},
+		"case want.Desired == api.DesiredStop || l.StopReason", storm},
 }
