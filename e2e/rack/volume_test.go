@@ -22,7 +22,8 @@ func TestServicesWithVolumes(t *testing.T) {
 	r.BaseImages("busybox", "postgres")
 	for name, test := range map[string]func(*testing.T, *rack){
 		"database": databaseLosesNoRow, "requests": requestsWaitForTheSuccessor, "others": othersGetTheVolume,
-		"watch": lateCrashRollsBack, "image": volumesOfTheImageAreNamed,
+		"watch": lateCrashRollsBack, "image": volumesOfTheImageAreNamed, "migration": aFailedMigrationIsUndone,
+		"blue-green": blueGreenWithADatabase,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, r.on(t)) })
 	}
@@ -251,5 +252,48 @@ func volumesOfTheImageAreNamed(t *testing.T, r *rack) {
 	r.Must("run", "web", "-a", app, "--", "leave", "/data/file", "kept")
 	r.Must("env", "set", "VERSION=three", "--promote", "-a", app)
 	contains(t, "the file", r.Must("run", "web", "-a", app, "--", "read", "/data/file"), "kept")
+	r.Must("apps", "delete", app, "--yes")
+}
+
+// aFailedMigrationIsUndone: version 2 changes its data as it starts, and fails. Version 1 refuses these data, and the
+// command that the deployment and the status print brings it back.
+func aFailedMigrationIsUndone(t *testing.T, r *rack) {
+	const app, manifest = "migrates", `services:
+  web:
+    image: busybox
+    command: sh -c '%s'
+    port: 3000
+    health: /schema
+    volumes: ["data:/data"]
+`
+	r.mustDeployText(app, fmt.Sprintf(manifest, "test -e /data/schema || echo 1 > /data/schema; "+
+		"grep -q 1 /data/schema || { echo data is of a newer version; exit 1; }; exec httpd -f -p 3000 -h /data"))
+	out, code := r.deployText(app, fmt.Sprintf(manifest, "echo 2 > /data/schema; echo second migration failed; exit 1"))
+	restore := regexp.MustCompile(`slipway (volumes restore web K\w+ -a migrates)`).FindStringSubmatch(out)
+	if t.Log(out); code != 10 || restore == nil || strings.Contains(out, "is active again") {
+		t.Fatalf("deploy: exit %d", code)
+	}
+	status, _ := r.Slipway("status", "-a", app)
+	t.Log(status)
+	contains(t, "status", status, restore[0])
+	r.Must(append(strings.Fields(restore[1]), "--yes")...)
+	contains(t, "the volume", r.Must("exec", "web", "-a", app, "--", "cat", "/data/schema"), "1")
+	r.Must("apps", "delete", app, "--yes")
+}
+
+// blueGreenWithADatabase: the new copy starts beside the old one, and the database stays.
+func blueGreenWithADatabase(t *testing.T, r *rack) {
+	const app = "linked"
+	r.mustDeployText(app, `resources: {database: {type: postgres, image: "postgres:15"}}
+services:
+  web:
+    image: busybox
+    command: [sh, -c, 'echo ok >/tmp/index.html; exec httpd -f -p 3000 -h /tmp']
+    port: 3000
+    environment: [V=1]
+    resources: [database]
+    deployment: {strategy: blue-green, pause: 1}
+`)
+	contains(t, "deploy", r.Must("env", "set", "V=2", "--promote", "-a", app), "web v2 is live", "kept")
 	r.Must("apps", "delete", app, "--yes")
 }
