@@ -79,7 +79,8 @@ func TestFullDisk(t *testing.T) {
 		}
 	})
 	r := startWith(t, rig.Config{Place: rig.InOneProcess, Data: []string{disk}})
-	src := r.source("shop", 1, "    volumes:\n      - /data\n")
+	// The vault stores nothing on so small a disk, so a deployment of another image would get no backup.
+	src := r.source("shop", 1, "    backups: 0\n    volumes:\n      - /data\n")
 	r.Must("deploy", src, "-a", "shop")
 	r.appFillsDisk()
 	r.fillsDuringBuild(src)
