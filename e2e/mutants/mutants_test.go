@@ -1,6 +1,7 @@
 package mutants
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"slipway/e2e/need"
 )
@@ -41,7 +43,7 @@ func TestMutants(t *testing.T) {
 		finders[m.Finder] = true
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			if out, failed := m.run(root, programs[m.Package], i+1); !failed {
+			if out, failed := m.run(t, root, programs[m.Package], i+1); !failed {
 				t.Errorf("%s %s does not find it:\n%s", m.Package, m.Test, out)
 			}
 		})
@@ -49,7 +51,7 @@ func TestMutants(t *testing.T) {
 	for f := range finders {
 		t.Run("no bug, "+f.Package+" "+f.Test, func(t *testing.T) {
 			t.Parallel()
-			if out, failed := f.run(root, programs[f.Package], 0); failed {
+			if out, failed := f.run(t, root, programs[f.Package], 0); failed {
 				t.Errorf("it does not pass without a bug:\n%s", out)
 			}
 		})
@@ -58,13 +60,17 @@ func TestMutants(t *testing.T) {
 
 // run runs the test as make test does, with one bug enabled, or with none if bug is 0. It ends at the first failure: a
 // rack with a bug may keep the simulator busy for minutes.
-func (f Finder) run(root, program string, bug int) (out string, failed bool) {
-	cmd := exec.Command(program, "-test.short", "-test.failfast", "-test.parallel=1", "-test.timeout=5m",
-		"-test.run=^"+f.Test+"$")
+func (f Finder) run(t *testing.T, root, program string, bug int) (out string, failed bool) {
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, "-test.short", "-test.failfast", "-test.parallel=1", "-test.run=^"+f.Test+"$")
 	cmd.Dir = filepath.Join(root, f.Package)
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", bugVariable, bug), need.LongVariable+"=",
 		"RAPID_SEED=1", "RAPID_SHRINKTIME=1ms", "RAPID_NOFAILFILE=true")
 	b, err := cmd.CombinedOutput()
+	if ctx.Err() != nil {
+		t.Fatalf("%s %s does not end", f.Package, f.Test)
+	}
 	return string(b), err != nil
 }
 

@@ -28,7 +28,7 @@ func TestFaults(t *testing.T) {
 		return
 	}
 	var seeds []uint64
-	for s := uint64(1); s <= need.Size[uint64](12, 1000)/each; s++ {
+	for s := uint64(1); s <= need.Size[uint64](18, 1000)/each; s++ {
 		seeds = append(seeds, s)
 	}
 	for _, s := range append(seeds, regressions...) {
