@@ -87,7 +87,7 @@ func (j job) command(before []string, after ...string) *exec.Cmd {
 	}
 	cmd := exec.Command(cmp.Or(os.Getenv("GO"), "go"), append(args, after...)...)
 	// There is more memory than processor time, so compilers and tests collect garbage less often.
-	always := []string{"GOGC=200", need.InstallVariable + "=1", need.LongVariable + "=", "AWS_EC2_METADATA_DISABLED=true"}
+	always := []string{"GOGC=200", need.InstallVariable + "=1", need.LongVariable + "="}
 	cmd.Env = slices.Concat(os.Environ(), always, j.env)
 	cmd.Stderr = os.Stderr
 	return cmd
