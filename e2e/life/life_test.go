@@ -113,8 +113,8 @@ func (a app) isVisited() {
 
 	b.Go(console.URL)
 	b.Click("Sign in")
-	b.Click("guestbook")
-	b.Await("v1")
+	b.Await("Nothing is wrong")
+	b.Await("https://web.guestbook.localhost")
 }
 
 func source(t *testing.T) (dir string) {
