@@ -18,9 +18,7 @@ import (
 func TestOneRack(t *testing.T) {
 	need.Rack(t)
 	t.Parallel()
-	r := start(t)
-	r.scale = "      cpu: 20\n      memory: 64\n" // many apps have to fit on the node
-	for name, story := range map[string]func(*testing.T, *rack){
+	share(t, map[string]func(*testing.T, *rack){
 		"liveness": livenessReplaces, "fade": fadeGoesBack, "stubborn": stubbornIsKilled, "memory": memoryIsNamed,
 		"killed-cli": deployOutlivesItsCLI, "newest": newestPromotionWins, "twice": twoDeploysAtOnce,
 		"badbuild": buildThatFails, "script": scriptThatCannotRun, "canary": valuesStayInTheRack,
@@ -28,7 +26,24 @@ func TestOneRack(t *testing.T) {
 		"follow": logsFollowDeploys, "tools": toolsReachProcesses, "ports": portsAreReached, "runs": runsPassOnTheirEnd, "edit": envIsEdited,
 		"restart": restartReplaces, "kept": databaseOutlivesDeploys, "delete": deleteLeavesNothing, "share": canaryGoesBack,
 		"blind": canarySeesMoreThanErrors, "asks": canaryFollowsQueries, "compose": composeFileRuns,
-	} {
+	})
+}
+
+// TestEverydayWork is like TestOneRack, for longer stories.
+func TestEverydayWork(t *testing.T) {
+	need.Rack(t)
+	t.Parallel()
+	share(t, map[string]func(*testing.T, *rack){
+		"verbs": verbsWork, "bad-releases": badReleasesGoBack, "push": pushDeploys, "import": importedImagesRun,
+		"clone": cloneHasTheData, "copy": databaseMovesToAnother,
+	})
+}
+
+// share starts a rack, and runs stories on it at the same time.
+func share(t *testing.T, stories map[string]func(*testing.T, *rack)) {
+	r := start(t)
+	r.scale = "      cpu: 20\n      memory: 64\n" // many apps have to fit on the node
+	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			story(t, r.on(t))

@@ -8,34 +8,31 @@ import (
 	"slipway/e2e/need"
 )
 
-// TestACopyHasTheData: a copy of an app starts with the data of its databases, and then has its own.
-func TestACopyHasTheData(t *testing.T) {
-	need.Rack(t)
-	t.Parallel()
-	r := start(t)
+// cloneHasTheData: a copy of an app starts with the data of its databases, and then has its own.
+func cloneHasTheData(t *testing.T, r *rack) {
 	r.BaseImages("postgres", "redis")
 	src := t.TempDir()
 	writeFile(t, filepath.Join(src, "slipway.yml"), backed)
-	r.Must("deploy", src, "-a", "shop")
+	r.Must("deploy", src, "-a", "origin")
 	rows := func(app, change string) string {
 		return strings.TrimSpace(r.Must("exec", "web", "-a", app, "--", "sh", "-c",
 			`psql "$DATABASE_URL" -qAtc "`+change+`SELECT count(*) FROM visits"`))
 	}
-	rows("shop", "INSERT INTO visits SELECT now() FROM generate_series(1, 1000); ")
+	rows("origin", "INSERT INTO visits SELECT now() FROM generate_series(1, 1000); ")
 	cache := func(app, command string) string {
 		return r.In(command+"\n").Must("resources", "console", "cache", "-a", app)
 	}
-	cache("shop", "SET seen 42")
-	contains(t, "the copy", r.Must("apps", "clone", "shop", "--name", "shop-pr-12", "--expires", "3d", "--with-data"),
+	cache("origin", "SET seen 42")
+	contains(t, "the copy", r.Must("apps", "clone", "origin", "--name", "origin-pr-12", "--expires", "3d", "--with-data"),
 		"Copying the data... OK, cache, database")
-	if n := rows("shop-pr-12", "INSERT INTO visits VALUES (now()); "); n != "1001" {
+	if n := rows("origin-pr-12", "INSERT INTO visits VALUES (now()); "); n != "1001" {
 		t.Errorf("the copy has %s rows", n)
 	}
-	if n := rows("shop", ""); n != "1000" {
+	if n := rows("origin", ""); n != "1000" {
 		t.Errorf("the origin has %s rows", n)
 	}
-	contains(t, "the cache of the copy", cache("shop-pr-12", "INCR seen"), "43")
-	contains(t, "the cache of the origin", cache("shop", "GET seen"), "42")
+	contains(t, "the cache of the copy", cache("origin-pr-12", "INCR seen"), "43")
+	contains(t, "the cache of the origin", cache("origin", "GET seen"), "42")
 }
 
 // TestMySQLAndRedisAreCopied: both types of MySQL take each other's data, with views and procedures. A cache takes the
@@ -90,12 +87,9 @@ services:
 	}
 }
 
-// TestADatabaseMovesToAnother: the services find the data in another database under the old name. A copy that fails
+// databaseMovesToAnother: the services find the data in another database under the old name. A copy that fails
 // changes nothing there.
-func TestADatabaseMovesToAnother(t *testing.T) {
-	need.Rack(t)
-	t.Parallel()
-	r := start(t)
+func databaseMovesToAnother(t *testing.T, r *rack) {
 	r.BaseImages("postgres")
 	src := t.TempDir()
 	deploy := func(links string) {
@@ -106,22 +100,22 @@ func TestADatabaseMovesToAnother(t *testing.T) {
 services:
   web: {image: 'postgres:15', command: sleep 100000, deployment: {watch: 1}, resources: [`+links+`], scale: {cpu: 20, memory: 64}}
 `)
-		r.Must("deploy", src, "-a", "shop")
+		r.Must("deploy", src, "-a", "mover")
 	}
 	sql := func(query string) string {
 		t.Helper()
-		return strings.TrimSpace(r.Must("exec", "web", "-a", "shop", "--", "sh", "-c", `psql "$DATABASE_URL" -qAtc "`+query+`"`))
+		return strings.TrimSpace(r.Must("exec", "web", "-a", "mover", "--", "sh", "-c", `psql "$DATABASE_URL" -qAtc "`+query+`"`))
 	}
 	deploy("database")
 	sql("CREATE TABLE visits AS SELECT generate_series(1, 300000) AS id")
-	contains(t, "the copy", r.Must("resources", "copy", "database", "newer", "-a", "shop"),
+	contains(t, "the copy", r.Must("resources", "copy", "database", "newer", "-a", "mover"),
 		"Copying database to newer... OK, ", ` MiB in `, `write "newer:DATABASE_URL" under resources`)
 	deploy("'newer:DATABASE_URL'")
 	if n := sql("DELETE FROM visits WHERE id > 10; SELECT count(*) FROM visits"); n != "10" {
 		t.Errorf("the other database has %s rows", n)
 	}
 
-	if said, code := r.Slipway("resources", "copy", "database", "newer", "-a", "shop"); code != 1 || !strings.Contains(said, "already exists") {
+	if said, code := r.Slipway("resources", "copy", "database", "newer", "-a", "mover"); code != 1 || !strings.Contains(said, "already exists") {
 		t.Errorf("a copy to a database with data: exit code %d\n%s", code, said)
 	}
 	if n := sql("SELECT count(*) FROM visits"); n != "10" {

@@ -15,16 +15,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"slipway/e2e/archives"
-	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
 
-// TestImportedImagesRun takes over an app as each generation of Convox exports it. The processes
+// importedImagesRun takes over an app as each generation of Convox exports it. The processes
 // find the files, owners and settings of the image that Convox had built.
-func TestImportedImagesRun(t *testing.T) {
-	need.Rack(t)
-	t.Parallel()
-	r := start(t)
+func importedImagesRun(t *testing.T, r *rack) {
 	image := foreignImage(t)
 	for app, archive := range map[string]string{"second": savedImage(t, image), "third": imageLayout(t, image)} {
 		file := filepath.Join(r.Dir, app+".tgz")

@@ -6,17 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"slipway/e2e/need"
 )
 
-// TestGitPush: a push deploys the pushed commit, and not what else is in the directory. If the deployment fails, git
+// pushDeploys: a push deploys the pushed commit, and not what else is in the directory. If the deployment fails, git
 // refuses the push.
-func TestGitPush(t *testing.T) {
-	need.Rack(t)
-	t.Parallel()
-	r := start(t)
-	dir := r.source("shop", 1, "")
+func pushDeploys(t *testing.T, r *rack) {
+	dir := r.source("pushed", 1, "")
 	git := func(args ...string) (string, error) {
 		c := exec.CommandContext(t.Context(), "git", append([]string{"-C", dir, "-c", "user.name=ann", "-c", "user.email=ann@example.com"}, args...)...)
 		c.Env = append(r.CLI(t.Context()).Environ(), "GIT_CONFIG_GLOBAL=/dev/null")
@@ -34,7 +29,7 @@ func TestGitPush(t *testing.T) {
 	must("init", "-q", "-b", "trunk")
 	must("add", ".")
 	must("commit", "-qm", "open the shop")
-	remote := r.CLI(t.Context(), "git", "remote", "-a", "shop")
+	remote := r.CLI(t.Context(), "git", "remote", "-a", "pushed")
 	remote.Dir = dir
 	if out, err := remote.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -44,8 +39,8 @@ func TestGitPush(t *testing.T) {
 		t.Fatal(err)
 	}
 	must("push", "slipway", "trunk")
-	contains(t, "the page", r.get("shop"), "one ")
-	if out := r.Must("builds", "-a", "shop"); !strings.Contains(out, "trunk ") || !strings.Contains(out, "open the shop") {
+	contains(t, "the page", r.get("pushed"), "one ")
+	if out := r.Must("builds", "-a", "pushed"); !strings.Contains(out, "trunk ") || !strings.Contains(out, "open the shop") {
 		t.Errorf("the build does not say what was pushed:\n%s", out)
 	}
 	must("commit", "-qam", "break the manifest")

@@ -36,10 +36,7 @@ func (r *rack) serves(app, version string, limit time.Duration) {
 	}, "why", "-a", app)
 }
 
-func TestVerbs(t *testing.T) {
-	need.Rack(t)
-	t.Parallel()
-	r := start(t)
+func verbsWork(t *testing.T, r *rack) {
 	src := r.source("shop", 1, "")
 	out := r.Must("deploy", src, "-a", "shop")
 	if !strings.Contains(out, "web v1 is live (1/1") {
@@ -115,19 +112,16 @@ func TestVerbs(t *testing.T) {
 	r.Must("apps", "delete", "shop")
 }
 
-func TestBadReleasesGoBackAndSayWhy(t *testing.T) {
-	need.Rack(t)
-	t.Parallel()
-	r := start(t)
-	src := r.source("shop", 1, "")
-	r.Must("deploy", src, "-a", "shop")
+func badReleasesGoBack(t *testing.T, r *rack) {
+	src := r.source("faulty", 1, "")
+	r.Must("deploy", src, "-a", "faulty")
 	for mode, says := range map[string][]string{
 		"crash":     {"exited with code 3", "cannot go on: no database"},
 		"unhealthy": {"/check", "500", "not healthy"},
 		"wrongport": {"connection refused", "9999"},
 	} {
 		began := time.Now()
-		out, code := r.Slipway("env", "set", "MODE="+mode, "--promote", "-a", "shop")
+		out, code := r.Slipway("env", "set", "MODE="+mode, "--promote", "-a", "faulty")
 		if code != 10 {
 			t.Errorf("%s: exit code %d\n%s", mode, code, out)
 		}
@@ -139,22 +133,22 @@ func TestBadReleasesGoBackAndSayWhy(t *testing.T) {
 		if took := time.Since(began); took > 2*time.Minute {
 			t.Errorf("%s: the verdict took %s", mode, took)
 		}
-		if got := r.get("shop"); got != "one GET 0\n" {
+		if got := r.get("faulty"); got != "one GET 0\n" {
 			t.Errorf("%s: the old version answers %q", mode, got)
 		}
 		var releases []struct{ ID string }
-		if err := json.Unmarshal([]byte(r.Must("releases", "-a", "shop", "--json")), &releases); err != nil {
+		if err := json.Unmarshal([]byte(r.Must("releases", "-a", "faulty", "--json")), &releases); err != nil {
 			t.Fatal(err)
 		}
-		out = r.Must("why", releases[0].ID, "-a", "shop")
+		out = r.Must("why", releases[0].ID, "-a", "faulty")
 		for _, s := range says {
 			if !strings.Contains(out, s) {
 				t.Errorf("%s: why does not say %q later:\n%s", mode, s, out)
 			}
 		}
 	}
-	r.Must("env", "set", "MODE=", "VERSION=good", "--promote", "-a", "shop")
-	if got := r.get("shop"); got != "good GET 0\n" {
+	r.Must("env", "set", "MODE=", "VERSION=good", "--promote", "-a", "faulty")
+	if got := r.get("faulty"); got != "good GET 0\n" {
 		t.Errorf("after the fix the app answers %q", got)
 	}
 }
