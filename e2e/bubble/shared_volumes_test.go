@@ -150,7 +150,10 @@ func TestASharedVolumeOutlivesItsServices(t *testing.T) {
 		r.startedAfter("shop", "renamed", r.newest("shop", "web").Ended)
 		succeeded(r, r.deploy("shop", services("data: {}", "last:"+data)))
 		r.nightFor(25 * time.Hour)
-		r.await("the backup of the night", 10*time.Minute, func() bool { v := r.volume(); return v.NewestBackup() != nil })
+		r.await("the backup of the night", 10*time.Minute, func() bool {
+			v := r.volume()
+			return v.NewestBackup().Deployment == "" // the deployments have made some too
+		})
 		r.readyOn(1)
 		r.has(r.together("shop", 1), "data/a", "precious")
 
