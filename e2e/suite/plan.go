@@ -138,7 +138,7 @@ func longJobs(all packages) (jobs []job) {
 func longTest(t test) job {
 	j := named(t.pkg+" "+t.name, []test{t})
 	j.flags = append(j.flags, "-parallel=5", "-artifacts", "-outputdir="+artifacts)
-	j.env = []string{need.LongVariable + "=1", "AWS_EC2_METADATA_DISABLED=true"} // the emulator's own SDK too
+	j.env = []string{need.LongVariable + "=1"}
 	if t.noRace {
 		return underRace(j)
 	}
