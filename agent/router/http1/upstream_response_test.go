@@ -6,10 +6,14 @@ import (
 	"net"
 	"net/http"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/iotest"
 )
+
+// spaceBeforeColon is what a proxy must remove from a response (RFC 9112 §5.1). net/http keeps it in the name.
+var spaceBeforeColon = regexp.MustCompile(`(\n[^:\s]+)[ \t]+:`)
 
 // FuzzResponse compares our parser with that of net/http. What ours accepts, net/http must accept too, with the same
 // result. Ours may refuse more.
@@ -22,6 +26,7 @@ func FuzzResponse(f *testing.F) {
 		"HTTP/1.1 103 Early Hints\r\nLink: <a>\r\n\r\nHTTP/1.1 200 OK\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nSet-Cookie: a=b\r\nSet-Cookie: c=d\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 1\r\n\r\nx",
+		"HTTP/1.1 200 OK\r\nX-Spaced : 1\r\nContent-Length\t: 1\r\n\r\nx",
 	} {
 		f.Add([]byte(s))
 	}
@@ -31,7 +36,8 @@ func FuzzResponse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		want, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(b)), nil)
+		plain := spaceBeforeColon.ReplaceAll(b, []byte("$1:"))
+		want, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(plain)), nil)
 		if err != nil {
 			t.Fatalf("we took what net/http refuses (%v): %q", err, b)
 		}
