@@ -143,6 +143,7 @@ func FuzzRequest(f *testing.F) {
 		"GET / HTTP/1.1\r\n" + host + "\r\n",
 		"POST /a?b HTTP/1.1\r\n" + host + "Content-Length: 3\r\n\r\nabcGET /x HTTP/1.1\r\n" + host + "\r\n",
 		"POST / HTTP/1.1\r\n" + host + "Transfer-Encoding: chunked\r\nTrailer: X-T\r\n\r\n3\r\nabc\r\n0\r\nX-T: 1\r\n\r\n",
+		"POST / HTTP/1.1\r\n" + host + "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\nHost : evil\r\n\r\n",
 		"POST / HTTP/1.1\r\n" + host + "Content-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
 		"POST / HTTP/1.1\r\n" + host + "Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n",
 		"GET / HTTP/1.1\n" + host + "X-Forwarded-For: 6.6.6.6\r\nX_Forwarded_For: 6\r\nConnection: x-forwarded-for, close\r\n\r\n",

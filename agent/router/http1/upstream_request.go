@@ -47,7 +47,7 @@ func (r Request) Append(b []byte) []byte {
 	case n < 0:
 		b = append(b, "Transfer-Encoding: chunked\r\n"...)
 		for name := range r.Trailer {
-			if forwards(name) {
+			if forwardsInTrailer(name) {
 				b = append(append(append(b, "Trailer: "...), name...), "\r\n"...)
 			}
 		}
@@ -64,7 +64,7 @@ func takesBody(method string) bool {
 func Trailer(h http.Header) []byte {
 	var b []byte
 	for name, values := range h {
-		if !forwards(name) {
+		if !forwardsInTrailer(name) {
 			continue
 		}
 		for _, v := range values {
@@ -73,6 +73,10 @@ func Trailer(h http.Header) []byte {
 	}
 	return append(b, "\r\n"...)
 }
+
+// forwardsInTrailer is forwards for a field of the trailer. net/http refuses a name with a space only in the head, and
+// a process could take "Host " for "Host".
+func forwardsInTrailer(name string) bool { return isToken(name) && forwards(name) }
 
 // reserved reports whether a request header must not be forwarded: hop-by-hop headers (RFC 9110 §7.6.1), Host and
 // framing headers, which the router writes itself, and those that describe the client.
