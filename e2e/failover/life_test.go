@@ -206,7 +206,8 @@ func TestTheDiskOfAStandbyFills(t *testing.T) {
 	r.check(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(st.Bavail)*st.Bsize-8<<20))
 	r.check(filler.Close())
 	r.query("CREATE TABLE large AS SELECT n, repeat('x', 500) FROM generate_series(1, 100000) n")
-	r.says("status", "database has 2 of 3 copies", "the standby on node "+full.Name(), "space")
+	r.says("status", "database has 2 of 3 copies", "the standby on node "+full.Name(),
+		"the disk of node "+full.Name()+" is full")
 	r.writes(r.others(full)...)
 	r.check(os.Remove(filler.Name()))
 	r.whole(3)

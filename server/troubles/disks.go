@@ -79,12 +79,9 @@ func storageTrouble(spec *api.ServiceSpec, v oversized) api.Trouble {
 	return t
 }
 
-// blameDisk adds to the trouble of a service that the disk is full on which a copy has failed. p may be nil.
-func (s *search) blameDisk(t *api.Trouble, p *api.Process) {
-	if p == nil {
-		return
-	}
-	if n, ok := s.v.Node(p.Node); ok && !isAway(n) && n.DiskAtLeast(api.DiskFull) {
+// blameDisk adds to a trouble that the disk of the node is full on which a copy has failed, if it is.
+func (s *search) blameDisk(t *api.Trouble, node api.NodeID) {
+	if n, ok := s.v.Node(node); ok && !isAway(n) && n.DiskAtLeast(api.DiskFull) {
 		t.Cause = api.TroubleKey(api.TroubleDisk, "", string(n.ID))
 		t.Evidence = append(t.Evidence, fmt.Sprintf("the disk of node %s is full", nodeName(n)))
 	}

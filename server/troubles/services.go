@@ -101,7 +101,9 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 		t.Evidence = append(t.Evidence, ending(culprit)...)
 	}
 	t.Evidence = append(t.Evidence, evidence...)
-	s.blameDisk(&t, culprit)
+	if culprit != nil {
+		s.blameDisk(&t, culprit.Node)
+	}
 	if node, away := s.lostNode(x); away {
 		t.Cause = api.TroubleKey(api.TroubleNode, "", string(node.ID))
 		t.Evidence = append(t.Evidence, fmt.Sprintf("it ran on node %s, which is away", nodeName(node)))

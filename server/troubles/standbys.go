@@ -1,6 +1,7 @@
 package troubles
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -35,7 +36,8 @@ func (s *search) standbys(a *api.App) {
 			t.Since, t.Evidence = x.Since, append(t.Evidence, x.Problem)
 		}
 		if s.describeCopies(&t, r, info, good) {
-			t.Cause = s.lostCopy(r)
+			s.blameDisksOfStandbys(&t, r)
+			t.Cause = cmp.Or(s.lostCopy(r), t.Cause)
 			s.add(t)
 		}
 	}
@@ -64,6 +66,17 @@ func (s *search) forgottenRoles(r *api.VolumeRecord, f *state.Forgotten) {
 	}
 	s.add(t)
 	s.explain(r, s.found[len(s.found)-1].Key)
+}
+
+// blameDisksOfStandbys adds the full disks of the standbys that are not in step. Their logs may not say it: on a full
+// disk, a node cannot write them, or remove the container that the next one waits for.
+func (s *search) blameDisksOfStandbys(t *api.Trouble, r *api.VolumeRecord) {
+	for i := range r.Standbys {
+		standby := &r.Standbys[i]
+		if _, up := s.v.StandbyProcess(standby); !up || standby.Status != api.StandbySync {
+			s.blameDisk(t, standby.Node)
+		}
+	}
 }
 
 // lostCopy returns the key of the trouble of a node that is away with a copy of a database; "" if there is none.

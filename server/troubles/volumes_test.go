@@ -78,3 +78,16 @@ func TestRolesThatTheServersHaveForgotten(t *testing.T) {
 	r.says(r.want("standby/shop/db forgotten")[0], "node n2 has the newest data", "clients reach node n1")
 	r.next("standby/shop/db", "slipway volumes revert db --generation 2 -a shop")
 }
+
+func TestAStandbyOnAFullDisk(t *testing.T) {
+	r := withData(t)
+	r.deploy(func(next *api.Release) { next.Services[0].Copies = 2 })
+	record := r.State.View().VolumesOf(api.ServiceKey{App: "shop", Service: "resource-db"})[0]
+	if len(record.Standbys) == 0 {
+		r.apply(state.AddStandby{Database: state.DatabaseOf(record), Node: "n2", Suffix: "x"})
+	}
+	full := reportDisk(api.DiskFull, 0)
+	full.Node = "n2"
+	r.apply(full)
+	r.says(r.want("disk/n2 full", "standby/shop/db short < disk/n2")[1], "the disk of node n2 is full")
+}
