@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -18,7 +19,7 @@ func (r *watched) unreadableRepository() func() {
 	public, key, err := ed25519.GenerateKey(nil)
 	r.must(err)
 	self := &x509.Certificate{NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.ParseIP(r.uplink)}}
-	der, err := x509.CreateCertificate(nil, self, self, public, key)
+	der, err := x509.CreateCertificate(rand.Reader, self, self, public, key)
 	r.must(err)
 	r.must(os.WriteFile(r.File("git.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
 	l, err := tls.Listen("tcp", net.JoinHostPort(r.uplink, "0"),
