@@ -87,6 +87,7 @@ func (r *reader) note(line int, text string) {
 // statement reads a variable, a comment or an empty line.
 func (r *reader) statement() error {
 	line, after, _ := strings.Cut(r.rest, "\n")
+	line = strings.ReplaceAll(line, "\uFEFF", "") // files that were joined have more byte order marks than the first
 	if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 		r.rest = after
 		return nil

@@ -118,8 +118,16 @@ func TestFormatQuotesOnlyWhereNeeded(t *testing.T) {
 	}
 }
 
+func TestJoinedFilesWithByteOrderMarks(t *testing.T) {
+	env, _, err := Parse("\ufeffA=1\n" + "\ufeff# the second\n" + "\ufeffB=2\n")
+	if want := map[string]string{"A": "1", "B": "2"}; err != nil || !cmp.Equal(env, want) {
+		t.Errorf("got %q, %v", env, err)
+	}
+}
+
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{"A=1", "export A='b\nc' # d", "A=\"\\n\"", "\ufeffA=1", "\xff\xfeA\x00=\x001\x00"} {
+	for _, text := range []string{"A=1", "export A='b\nc' # d", "A=\"\\n\"", "\ufeffA=1", "\xff\xfeA\x00=\x001\x00",
+		"\xff\xfe\xff\xfe=\x00"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
