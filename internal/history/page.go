@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -29,6 +30,9 @@ func ReadPage(text []byte, labels []string) (out []Metric, err error) {
 	}
 	for name, f := range families {
 		for _, m := range f.GetMetric() {
+			if repeatsALabel(m) {
+				return nil, fmt.Errorf("a line after one of %s has no name of a metric", name)
+			}
 			adaptLabels(m, labels)
 		}
 		seen := map[string]bool{}
@@ -54,6 +58,19 @@ func withoutComments(text []byte) *bytes.Buffer {
 		out.WriteByte('\n')
 	}
 	return out
+}
+
+// repeatsALabel reports whether a series has a label twice. The parser refuses that within a line, but it adds the
+// labels of a line without a name to the series before.
+func repeatsALabel(m *dto.Metric) bool {
+	seen := map[string]bool{}
+	for _, l := range m.GetLabel() {
+		if seen[l.GetName()] {
+			return true
+		}
+		seen[l.GetName()] = true
+	}
+	return false
 }
 
 // adaptLabels gives labels that the rack sets itself the prefix "exported_", as Prometheus does. The limits of buckets

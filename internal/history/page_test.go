@@ -8,6 +8,7 @@ import (
 // FuzzReadPage: whatever a page has, each series is there once, with the labels of the rack and none twice.
 func FuzzReadPage(f *testing.F) {
 	f.Add("# TYPE x gauge\r\nx 1\r\n# TYPE x counter\nx 2\nx{app=\"a\",exported_app=\"b\"} 3\nh_bucket{le=\"1.0\"} 4")
+	f.Add("A{A=\"\"}0\n{A=\"\"}0")
 	f.Fuzz(func(t *testing.T, text string) {
 		metrics, _ := ReadPage([]byte(text), []string{"app", "shop"})
 		seen := map[string]bool{}
