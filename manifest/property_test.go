@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 	"unicode"
+	"unicode/utf8"
 
 	"slipway/api"
 	"slipway/manifest"
@@ -217,6 +218,9 @@ func FuzzInterpolate(f *testing.F) {
 		open := 0
 		for _, r := range template {
 			open = max(0, open+map[rune]int{'{': 1, '}': -1}[r])
+		}
+		if !utf8.ValidString(template) {
+			return // JSON cannot quote it
 		}
 		quoted, err := json.Marshal(template)
 		if err != nil || strings.ContainsRune(value, 0) || strings.ContainsAny(template, "\U0010FFF0\U0010FFF1\u007f\x00") ||
