@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -138,7 +139,7 @@ func parseInt(b []byte, at int) (int64, int, error) {
 	var n int64
 	for i := at; i < len(b); i++ {
 		switch c := b[i]; {
-		case c >= '0' && c <= '9' && i-at < 19:
+		case c >= '0' && c <= '9' && i-at < 19 && n < math.MaxInt64/10:
 			n = n*10 + int64(c-'0')
 		case c == ' ' && i > at:
 			return n, i + 1, nil

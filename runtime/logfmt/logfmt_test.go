@@ -440,6 +440,8 @@ func TestOnAFullDiskTheOldestLinesGo(t *testing.T) {
 func FuzzParseRecord(f *testing.F) {
 	f.Add([]byte("1795467600000000000 o - 5 hello\n"))
 	f.Add([]byte("9 e p 0 \n"))
+	f.Add([]byte("9270000000000000000 o - 5 hello\n"))
+	f.Add([]byte("9 o - 9270000000000000000 hello\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rec, n, err := parseRecord(b)
 		if err != nil {
