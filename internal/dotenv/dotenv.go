@@ -97,7 +97,7 @@ func (r *reader) statement() error {
 	if len(words) == 2 && words[0] == "export" {
 		words = words[1:]
 	}
-	if !ok || len(words) != 1 {
+	if !ok || len(words) != 1 || words[0][0] == '#' {
 		return errors.New("is not of the form NAME=VALUE; put a value of several lines in quotes")
 	}
 	_, r.rest, _ = strings.Cut(r.rest, "=")

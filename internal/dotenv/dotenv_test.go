@@ -127,7 +127,7 @@ func TestJoinedFilesWithByteOrderMarks(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{"A=1", "export A='b\nc' # d", "A=\"\\n\"", "\ufeffA=1", "\xff\xfeA\x00=\x001\x00",
-		"\xff\xfe\xff\xfe=\x00"} {
+		"\xff\xfe\xff\xfe=\x00", "export #="} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
