@@ -1,28 +1,94 @@
 package logdrains
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"slipway/api"
 	"slipway/e2e/need"
+	"slipway/e2e/ports"
 )
 
-// openSearch is the URL of an OpenSearch without logins that the test may change.
-var openSearch = os.Getenv("SLIPWAY_OPENSEARCH")
+// startOpenSearch starts an OpenSearch without logins, and returns its URL. It runs as nobody, since it refuses root.
+func startOpenSearch(t *testing.T) (url string) {
+	const nobody = 65534
+	programs, port := need.Conda(t, "opensearch=2.19.1", "openjdk=21"), ports.For(t, 2)
+	dir, err := os.MkdirTemp("", "opensearch") // nobody cannot enter that of the test
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	settings := fmt.Sprintf(`{discovery.type: single-node, network.host: 127.0.0.1, http.port: %d, transport.port: %d,
+  path.data: %s/data, path.logs: %[3]s/logs, cluster.routing.allocation.disk.threshold_enabled: false}`, port[0], port[1], dir)
+	err = errors.Join(os.Chown(dir, nobody, nobody),
+		os.MkdirAll(programs+"/libexec/opensearch/plugins", 0o755),
+		os.WriteFile(dir+"/opensearch.yml", []byte(settings), 0o644),
+		os.WriteFile(dir+"/jvm.options", []byte("-Xmx512m\n-XX:TieredStopAtLevel=1\n-Djava.io.tmpdir="+dir+"\n"), 0o644),
+		os.WriteFile(dir+"/log4j2.properties", []byte("appender.out.type = Console\nappender.out.name = out\n"+
+			"rootLogger.level = warn\nrootLogger.appenderRef.out.ref = out\n"), 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := exec.Command(programs + "/libexec/opensearch/bin/opensearch")
+	server.Env = []string{"PATH=/usr/bin:/bin", "OPENSEARCH_JAVA_HOME=" + programs + "/lib/jvm",
+		"OPENSEARCH_PATH_CONF=" + dir, "OPENSEARCH_TMPDIR=" + dir}
+	server.Stdout, server.Stderr = t.Output(), t.Output()
+	server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	if err := server.Start(); errors.Is(err, os.ErrPermission) {
+		need.Missing(t, "a clone that the user nobody can read: clone it outside your home directory")
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() {
+		ended <- server.Wait()
+		close(ended)
+	}()
+	t.Cleanup(func() {
+		_ = syscall.Kill(-server.Process.Pid, syscall.SIGKILL) // it may have ended
+		<-ended
+	})
+	url = fmt.Sprint("http://127.0.0.1:", port[0])
+	awaitOpenSearch(t, url, ended)
+	return url
+}
+
+// awaitOpenSearch waits until a server takes requests.
+func awaitOpenSearch(t *testing.T, url string, ended <-chan error) {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
+	for limit := time.After(5 * time.Minute); ; {
+		select {
+		case err := <-ended:
+			t.Fatalf("OpenSearch has ended: %v", err)
+		case <-limit:
+			t.Fatal("OpenSearch does not answer")
+		case <-time.After(time.Second):
+		}
+		res, err := client.Get(url + "/_cluster/health?wait_for_status=green")
+		if err != nil {
+			continue
+		}
+		res.Body.Close()
+		if res.StatusCode == http.StatusOK {
+			return
+		}
+	}
+}
 
 // TestOpenSearch causes the troubles of a real OpenSearch, and repairs them. Lines wait, and then arrive once. Only a
 // line that does not fit the index is dropped.
 func TestOpenSearch(t *testing.T) {
 	need.Long(t)
-	if openSearch == "" {
-		need.Missing(t, "an OpenSearch that it may change: set SLIPWAY_OPENSEARCH to its URL")
-	}
+	need.Root(t)
+	openSearch := startOpenSearch(t)
 	const lines, closed = 1500, "PUT /X {}\nPOST /X/_close"
 	for name, c := range map[string]struct{ cause, repair string }{
 		"blocked":   {`PUT /X {"settings":{"index.blocks.write":true}}`, `PUT /X/_settings {"index.blocks.write":false}`},
@@ -36,7 +102,7 @@ func TestOpenSearch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			index, f := fmt.Sprintf("%s-%d", name, time.Now().Unix()), files{t.TempDir()}
-			askOpenSearch(t, index, c.cause)
+			askOpenSearch(t, openSearch, index, c.cause)
 			numbered(t, f, lines)
 			to, err := newTarget(api.DrainTarget{URL: openSearch + "/" + index + "/_bulk"})
 			if err != nil {
@@ -51,9 +117,9 @@ func TestOpenSearch(t *testing.T) {
 				}
 				return
 			}
-			askOpenSearch(t, index, c.repair)
+			askOpenSearch(t, openSearch, index, c.repair)
 			counts = until(t, d, "all lines", done(lines))
-			if has := askOpenSearch(t, index, "POST /X/_refresh\nGET /X/_count"); counts.Dropped > 0 || !strings.Contains(has, fmt.Sprintf(`"count":%d,`, lines)) {
+			if has := askOpenSearch(t, openSearch, index, "POST /X/_refresh\nGET /X/_count"); counts.Dropped > 0 || !strings.Contains(has, fmt.Sprintf(`"count":%d,`, lines)) {
 				t.Errorf("the index has %s, the drain %+v", has, counts)
 			}
 		})
@@ -61,7 +127,7 @@ func TestOpenSearch(t *testing.T) {
 }
 
 // askOpenSearch makes a request for each line, in which X stands for the index, and returns the last answer.
-func askOpenSearch(t *testing.T, index, requests string) string {
+func askOpenSearch(t *testing.T, openSearch, index, requests string) string {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	var answer []byte
