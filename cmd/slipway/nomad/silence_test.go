@@ -24,11 +24,22 @@ type edit struct {
 	word bool
 }
 
+// defaults returns the default values of the variables in a file, which tell what kind of value they stand for.
+func defaults(file *hclsyntax.Body) *hcl.EvalContext {
+	values := map[string]cty.Value{}
+	for _, b := range file.Blocks {
+		if a := b.Body.Attributes["default"]; b.Type == "variable" && a != nil {
+			values[b.Labels[0]], _ = a.Expr.Value(nil) // it is unknown then
+		}
+	}
+	return &hcl.EvalContext{Variables: map[string]cty.Value{"var": cty.ObjectVal(values)}}
+}
+
 // edits returns one for each value in a body.
-func edits(b *hclsyntax.Body) (all []edit) {
+func edits(b *hclsyntax.Body, vars *hcl.EvalContext) (all []edit) {
 	for _, a := range b.Attributes {
 		if a.Name != "labels" || b.Attributes["for_each"] == nil { // the label of a block is no value, also of a dynamic one
-			all = append(all, editsOf(a.Expr)...)
+			all = append(all, editsOf(a.Expr, vars)...)
 		}
 	}
 	for _, child := range b.Blocks {
@@ -37,7 +48,7 @@ func edits(b *hclsyntax.Body) (all []edit) {
 		switch {
 		case slices.Contains([]string{"variable", "variables", "locals"}, child.Type): // they show where they are used
 		case len(child.Body.Attributes)+len(child.Body.Blocks) > 0:
-			all = append(all, edits(child.Body)...)
+			all = append(all, edits(child.Body, vars)...)
 		case !slices.Contains(sayNothing, child.Type):
 			all = append(all, edit{at: child.Range(), to: []string{""}})
 		}
@@ -45,27 +56,27 @@ func edits(b *hclsyntax.Body) (all []edit) {
 	return all
 }
 
-func editsOf(x hclsyntax.Expression) (all []edit) {
+func editsOf(x hclsyntax.Expression, vars *hcl.EvalContext) (all []edit) {
 	switch x := x.(type) {
 	case *hclsyntax.TupleConsExpr:
 		for _, item := range x.Exprs {
-			all = append(all, editsOf(item)...)
+			all = append(all, editsOf(item, vars)...)
 		}
 		return all
 	case *hclsyntax.ObjectConsExpr:
 		for _, item := range x.Items {
-			all = append(all, editsOf(item.ValueExpr)...)
+			all = append(all, editsOf(item.ValueExpr, vars)...)
 		}
 		return all
 	}
 	e := edit{at: x.Range(), to: []string{`"other"`, `"/other"`, "77", `{ other = "1" }`, "[]"}}
 	_, e.word = x.(*hclsyntax.TemplateExpr)
-	switch v, _ := x.Value(nil); {
+	switch v, _ := x.Value(vars); {
 	case !v.IsKnown() || v.IsNull():
 	case v.Type() == cty.Bool:
 		e.to, e.word = []string{fmt.Sprint(v.False())}, true
 	case v.Type() == cty.Number:
-		e.to = []string{"7", "77", "7777"}
+		e.to = []string{"7", "77", "7777", "77777777"} // bytes become MiB
 	case v.Type() == cty.String:
 		if _, err := time.ParseDuration(v.AsString()); err == nil && v.AsString() != "0" {
 			e.to, e.word = []string{`"77s"`, "77"}, false
@@ -85,7 +96,8 @@ func silent(f File, o Options, app *App) (lost []string, values int) {
 		return slices.ContainsFunc(app.Remarks, func(r Remark) bool { return r.Line <= line && line <= r.End })
 	}
 	parsed, _ := hclsyntax.ParseConfig([]byte(f.Text), f.Name, hcl.InitialPos)
-	all := edits(parsed.Body.(*hclsyntax.Body))
+	body := parsed.Body.(*hclsyntax.Body)
+	all := edits(body, defaults(body))
 	for _, e := range all {
 		shows := func(to string) bool {
 			other, _ := Read(File{f.Name, f.Text[:e.at.Start.Byte] + to + f.Text[e.at.End.Byte:]}, o)
