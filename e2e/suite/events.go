@@ -67,12 +67,13 @@ func (t *tally) end(remark string, out io.Writer) error {
 // reader turns the events of one job into a tally, and a line for each package.
 type reader struct {
 	tally
-	target target
-	tests  map[place]test
-	log    string // the file with all output
-	out    io.Writer
-	said   map[place][]string // by the tests that have not ended, and by their packages
-	blamed map[string]bool    // packages with a test that has failed
+	target  target
+	tests   map[place]test
+	log     string // the file with all output
+	out     io.Writer
+	said    map[place][]string // by the tests that have not ended, and by their packages
+	blamed  map[string]bool    // packages with a test that has failed
+	lacking map[string]bool    // packages with a test that lacks something
 }
 
 // place is a test, a subtest, or without a name a package.
@@ -87,7 +88,7 @@ func (p place) top() place {
 }
 
 func newReader(in target, all packages, log string, out io.Writer) *reader {
-	r := &reader{target: in, log: log, out: out}
+	r := &reader{target: in, log: log, out: out, lacking: map[string]bool{}}
 	r.tests, r.said, r.blamed = map[place]test{}, map[place][]string{}, map[string]bool{}
 	for _, t := range all.tests() {
 		r.tests[place{t.pkg, t.name}] = t
@@ -127,7 +128,7 @@ func (r *reader) hear(e event) {
 		return
 	case "pass":
 		if at.name == "" {
-			fmt.Fprintf(r.out, "ok    %-32s %6.1f s\n", at.pkg, e.Elapsed)
+			fmt.Fprintf(r.out, "%-5s %-32s %6.1f s\n", r.verdict(at.pkg), at.pkg, e.Elapsed)
 		} else if at == at.top() {
 			r.passed++
 		}
@@ -141,6 +142,14 @@ func (r *reader) hear(e event) {
 		return
 	}
 	delete(r.said, at)
+}
+
+// verdict returns the word for a package in which nothing has failed.
+func (r *reader) verdict(pkg string) string {
+	if r.lacking[pkg] {
+		return "skip"
+	}
+	return "ok"
 }
 
 // fail shows the end of what a test has said. A package that fails by itself has crashed or run out of time, and the
@@ -191,6 +200,7 @@ func (r *reader) skip(at place) {
 	switch {
 	case strings.HasPrefix(why, need.Lacks):
 		r.lack(why, at.String())
+		r.lacking[at.pkg] = true
 	case strings.HasPrefix(why, need.LeftToCI) && t.inCI && r.target != inCI:
 	case strings.HasPrefix(why, need.LeftToLong) && t.inLong:
 	case strings.HasPrefix(why, need.LeftToBench) && (t.home == inBench || at != at.top()):

@@ -71,7 +71,7 @@ func TestEachTestHasATarget(t *testing.T) {
 	prints(t, nil, "list", "TestQuick test\n", "TestSlow ci\n", "TestOnARack ci\n", "TestLong long\n", "TestLarger test,long\n",
 		"TestPartlyLong test,long\n", "TestProgram helper\n", "TestBench bench\n")
 	prints(t, nil, "test", "Left to make ci: 2 tests", "Left to make long: 3 tests",
-		"Skipped: server/x TestLacks: needs a GPU: buy one\n", "\n3 passed, 0 failed, 1 skipped\n")
+		"skip  server/x", "Skipped: server/x TestLacks: needs a GPU: buy one\n", "\n3 passed, 0 failed, 1 skipped\n")
 	t.Setenv("CI", "true")
 	prints(t, errFailed, "test", "needs a GPU", "Failed: server/x TestLacks\n", "\n3 passed, 1 failed, 0 skipped\n")
 }
