@@ -300,6 +300,9 @@ func (r *run) settle() {
 	}
 	seen := uint64(0)
 	settled := func(v *state.View) bool {
+		if w.open > 0 {
+			return false // the rack may have converged on the release before
+		}
 		if v.Index() == seen {
 			return false // only a commit changes the answer
 		}
