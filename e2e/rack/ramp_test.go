@@ -54,7 +54,7 @@ func TestRamp(t *testing.T) {
 	watch(func(time.Duration) float64 { return 0 }, 5*time.Minute, func(n int) bool { return n == 0 })
 	watch(func(time.Duration) float64 { return 10 }, time.Minute, func(n int) bool { return n == 1 })
 	if most > 5 {
-		t.Errorf("%d copies for a load of 40 requests a second, which 4 can carry", most)
+		t.Errorf("%d copies for a load of 40 requests a second, which 4 can carry:\n%s", most, r.Must("events", "-a", "shop"))
 	}
 	t.Logf("copies seen: %v", counts)
 }
