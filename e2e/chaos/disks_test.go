@@ -125,7 +125,23 @@ func (d *disk) lose() error {
 	if err := d.close(); err != nil {
 		return err
 	}
+	if err := d.leaveOldDevice(); err != nil {
+		return err
+	}
 	return d.mount()
+}
+
+// leaveOldDevice replaces the image by a copy if another mount namespace still holds its loop device. The kernel writes
+// the cached blocks of that device back later, over those of the next mount.
+func (d *disk) leaveOldDevice() error {
+	held, err := exec.Command("losetup", "--associated", d.image).Output()
+	if err != nil || len(held) == 0 {
+		return err
+	}
+	if err := run("cp", "--sparse=always", d.image, d.image+".next"); err != nil {
+		return err
+	}
+	return os.Rename(d.image+".next", d.image)
 }
 
 // fill leaves no free space on the disk until end is called.
