@@ -16,9 +16,19 @@ type nodeRequests struct {
 	at     time.Time
 	counts map[api.ServiceKey]uint64 // at that time
 	rates  map[api.ServiceKey]float64
+	// changed is when a report last had other counts than the one before it.
+	changed time.Time
+}
+
+// sameCounts reports whether two reports have counted the same requests.
+func sameCounts(a, b []api.ServiceRequests) bool {
+	return slices.EqualFunc(a, b, func(x, y api.ServiceRequests) bool {
+		return x.Key == y.Key && x.Requests == y.Requests
+	})
 }
 
 func (s *Server) recordRequestsLocked(node api.NodeID, list []api.ServiceRequests) {
+	repeated := sameCounts(s.traffic[node], list)
 	keepReport(s.traffic, node, list)
 	if slices.ContainsFunc(list, func(r api.ServiceRequests) bool { return r.Held > 0 }) {
 		select {
@@ -28,11 +38,18 @@ func (s *Server) recordRequestsLocked(node api.NodeID, list []api.ServiceRequest
 	}
 	now := s.cfg.Now()
 	before := s.requests[node]
-	took := now.Sub(before.at)
-	if took < rateMin && took >= 0 {
+	if !repeated {
+		before.changed = now
+		s.requests[node] = before
+	}
+	// New counts arrive at once. Each heartbeat repeats them, so equal ones may be seconds old, and are no measurement.
+	age, took := now.Sub(before.changed), now.Sub(before.at)
+	if took < rateMin && took >= 0 || repeated && age < rateMin && age >= 0 {
 		return
 	}
-	next := nodeRequests{at: now, counts: map[api.ServiceKey]uint64{}, rates: map[api.ServiceKey]float64{}}
+	next := nodeRequests{
+		at: now, changed: before.changed, counts: map[api.ServiceKey]uint64{}, rates: map[api.ServiceKey]float64{},
+	}
 	for _, r := range list {
 		next.counts[r.Key] = r.Requests
 		if was, known := before.counts[r.Key]; known && took > 0 && r.Requests >= was { // else the router has begun anew

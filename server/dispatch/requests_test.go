@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -43,6 +44,21 @@ func TestRateOfRequests(t *testing.T) {
 		}
 		if rates, known := s.Requests(); rates[web] != c.want || known != c.known {
 			t.Errorf("%+v: %g, %t", c, rates[web], known)
+		}
+	}
+}
+
+// TestRepeatedCountsAreNoMeasurement: a router reports every five seconds, and heartbeats repeat that in between.
+func TestRepeatedCountsAreNoMeasurement(t *testing.T) {
+	began, web := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC), api.ServiceKey{App: "shop", Service: "web"}
+	now := began
+	s := New(Config{Store: viewed{view: state.New().View()}, Now: func() time.Time { return now }})
+	for _, second := range []int{0, 4, 5, 9, 10, 14, 15, 17, 20, 24, 25, 28, 30, 33, 35} {
+		now = began.Add(time.Duration(second) * time.Second)
+		counted := uint64(second / 5 * 5 * 40) // 40 requests a second
+		s.recordRouter("n1", &api.RouterStatus{Services: []api.ServiceRequests{{Key: web, Requests: counted}}})
+		if rate := s.requests["n1"].rates[web]; second >= 10 && math.Round(rate) != 40*60 {
+			t.Errorf("after %d s, the rate is %.0f a minute", second, rate)
 		}
 	}
 }
