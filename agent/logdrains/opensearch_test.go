@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/await"
 	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
@@ -64,23 +65,19 @@ func startOpenSearch(t *testing.T) (url string) {
 // awaitOpenSearch waits until a server takes requests.
 func awaitOpenSearch(t *testing.T, url string, ended <-chan error) {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
-	for limit := time.After(5 * time.Minute); ; {
+	await.For(t, "OpenSearch", 5*time.Minute, func() (string, bool) {
 		select {
 		case err := <-ended:
 			t.Fatalf("OpenSearch has ended: %v", err)
-		case <-limit:
-			t.Fatal("OpenSearch does not answer")
-		case <-time.After(time.Second):
+		default:
 		}
 		res, err := client.Get(url + "/_cluster/health?wait_for_status=green")
 		if err != nil {
-			continue
+			return err.Error(), false
 		}
 		res.Body.Close()
-		if res.StatusCode == http.StatusOK {
-			return
-		}
-	}
+		return res.Status, res.StatusCode == http.StatusOK
+	})
 }
 
 // TestOpenSearch causes the troubles of a real OpenSearch, and repairs them. Lines wait, and then arrive once. Only a

@@ -29,6 +29,10 @@ func (w *World) checkMoves(before *state.View, ch state.Changes) {
 		w.checkAlone(now, k)
 		for was := range before.ProcessesOf(k) {
 			is, still := now.Process(was.ID)
+			if data := w.unheard[was.ID]; data != "" && still && !is.Observed.Started.IsZero() {
+				w.heard[data] = true
+				delete(w.unheard, was.ID)
+			}
 			if still && (!was.Observed.State.CanMove(is.Observed.State) || is.Desired < was.Desired) {
 				w.fail("process %s went from %s/%s to %s/%s",
 					was.ID, was.Observed.State, was.Desired, is.Observed.State, is.Desired)
@@ -73,6 +77,7 @@ func (w *World) checkDrained(p *proc) {
 }
 
 // checkData: on all machines that are up, only one process at a time uses the same data, whatever the servers believe.
+// Data stay on their node from the first start that the servers have heard of. Before that, no client was sent there.
 func (w *World) checkData(on *node, p *proc) {
 	if p.data() == "" {
 		return
@@ -84,13 +89,14 @@ func (w *World) checkData(on *node, p *proc) {
 			}
 		}
 	}
-	if at := w.volumes[p.data()]; at != "" && at != on.id {
+	if at := w.volumes[p.data()]; at != "" && at != on.id && w.heard[p.data()] {
 		w.fail("%s starts on %s, its volume is on %s", p.data(), on.id, at)
 	}
 	if m := w.moves[p.data()]; m != nil && m.copied {
 		w.fail("%s starts on %s after the last pass of its move has begun", p.data(), on.id)
 	}
 	w.volumes[p.data()] = on.id
+	w.unheard[p.a.Process] = p.data()
 }
 
 // data returns the name of the data that only one process may use at a time, "" for none.

@@ -47,8 +47,10 @@ type World struct {
 	runs     map[timerRun]bool
 	bare     bool // Release adds nothing of the usual app
 	jobs     map[api.JobID]*jobTruth
-	volumes  map[string]api.NodeID // the node of each volume, see proc.data
-	moves    map[string]*move      // in progress, keyed as volumes
+	volumes  map[string]api.NodeID    // the node of each volume, see proc.data
+	heard    map[string]bool          // the volumes of which the servers know a start
+	unheard  map[api.ProcessID]string // the volume of each process whose start they do not know yet
+	moves    map[string]*move         // in progress, keyed as volumes
 	demand   map[api.ServiceKey][]demand
 }
 
@@ -78,7 +80,7 @@ func NewCluster(seed uint64, servers, nodes int) *World {
 		Injected: map[string]int{}, leaders: map[uint64]string{}, acked: map[api.RequestID]time.Time{},
 		apps: map[api.ReleaseID]Behaviour{}, minimum: map[api.ServiceKey]int{}, runs: map[timerRun]bool{},
 		volumes: map[string]api.NodeID{}, moves: map[string]*move{}, demand: map[api.ServiceKey][]demand{},
-		jobs: map[api.JobID]*jobTruth{},
+		jobs: map[api.JobID]*jobTruth{}, heard: map[string]bool{}, unheard: map[api.ProcessID]string{},
 	}
 	for i := range servers {
 		w.servers = append(w.servers, &Server{w: w, name: fmt.Sprintf("s%d", i+1)})

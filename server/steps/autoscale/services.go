@@ -92,20 +92,23 @@ type usage struct {
 // load returns the usage of a service.
 func (m *Measured) load(v *state.View, key api.ServiceKey) (u usage) {
 	for p := range v.LiveOf(key) {
-		if p.Kind != api.KindService || !p.Ready {
+		if p.Kind != api.KindService {
 			continue
 		}
-		l, ok := m.Loads[p.ID]
+		l, measured := m.Loads[p.ID]
 		n, there := v.Node(p.Node)
-		if !ok || !there || m.At.Sub(p.ReadyAt) < warm ||
-			l.CPU > 2*n.Capacity.CPU || l.Memory > 2*n.Capacity.Memory { // more than the node has
+		measured = measured && there && l.CPU <= 2*n.Capacity.CPU && l.Memory <= 2*n.Capacity.Memory
+		switch {
+		case p.Ready && measured && m.At.Sub(p.ReadyAt) >= warm:
+			u.copies++
+			u.cpu += float64(l.CPU)
+			u.memory += float64(l.Memory / api.MiB)
+			u.callers += l.Callers
+		case p.Ready, p.Observed.Health == api.HealthHealthy: // some routers may lead to one that is not ready
 			u.partial = true
-			continue
+		case measured && !p.ReadyAt.IsZero(): // it fails its check, and works on what it was sent before
+			u.cpu += float64(l.CPU)
 		}
-		u.copies++
-		u.cpu += float64(l.CPU)
-		u.memory += float64(l.Memory / api.MiB)
-		u.callers += l.Callers
 	}
 	return u
 }
