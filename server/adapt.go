@@ -12,13 +12,13 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/server/auth"
-	"slipway/server/aws"
-	"slipway/server/certificates"
+	"slipway/server/blobs/objects"
+	"slipway/server/blobs/registry"
+	"slipway/server/cloud/aws"
 	"slipway/server/control"
-	"slipway/server/domains"
-	"slipway/server/objects"
-	"slipway/server/registry"
-	"slipway/server/remote"
+	"slipway/server/data/helper"
+	"slipway/server/edge/certificates"
+	"slipway/server/edge/domains"
 )
 
 // The subpackages of server do not import each other; these types connect them.
@@ -156,7 +156,7 @@ func (s *Server) aws() aws.Config {
 	return aws.Config{Store: s.store, Secrets: control.NewSecrets(s.keyring), NewPassword: control.NewPassword,
 		Client: s.cfg.AWSClient, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
 		Dial: func(ctx context.Context, node api.NodeID, addr string) bool {
-			return remote.Dials(ctx, tunnels{s}, node, addr)
+			return helper.Dials(ctx, tunnels{s}, node, addr)
 		}}
 }
 

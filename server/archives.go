@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/server/wal"
+	"slipway/server/data/wal"
 )
 
 // newArchives returns what keeps the archives of Postgres databases. It and the backups need each other.

@@ -21,8 +21,8 @@ import (
 	"slipway/raftstore/failover"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/raftlink"
-	"slipway/server/registry"
+	"slipway/server/blobs/registry"
+	"slipway/server/peers/raftlink"
 )
 
 // electionTimeout is how long followers wait for a heartbeat if the leader's machine still answers, so a busy leader

@@ -5,7 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/server/auth"
-	"slipway/server/registry"
+	"slipway/server/blobs/registry"
 )
 
 func TestImageRights(t *testing.T) {

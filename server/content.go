@@ -13,10 +13,10 @@ import (
 	"slipway/api/machine"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/objects"
-	"slipway/server/registry"
-	"slipway/server/registry/peers"
-	"slipway/server/vault"
+	"slipway/server/blobs/objects"
+	"slipway/server/blobs/registry"
+	"slipway/server/blobs/registry/peers"
+	"slipway/server/blobs/vault"
 )
 
 // spreadMax is how long a build or an upload waits for most servers to have its content.

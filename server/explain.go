@@ -1,8 +1,8 @@
 package server
 
 import (
+	"slipway/server/capacity/sizing"
 	"slipway/server/control"
-	"slipway/server/sizing"
 )
 
 // Planner answers questions about placement.

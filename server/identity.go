@@ -15,7 +15,7 @@ import (
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/kms"
+	"slipway/server/cloud/kms"
 )
 
 // These are paths below the data directory: the identity of the server, and the CA of a new rack until the

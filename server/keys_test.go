@@ -12,7 +12,7 @@ import (
 
 	"slipway/e2e/awsfake"
 	"slipway/raftstore/keyring"
-	"slipway/server/kms"
+	"slipway/server/cloud/kms"
 )
 
 // secretIn returns a file below a directory that has a key of the keyring in plain text; "" if there is none.

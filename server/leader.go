@@ -6,15 +6,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"slipway/server/autoscale"
-	"slipway/server/aws"
-	"slipway/server/certificates"
+	"slipway/server/capacity/autoscale"
+	"slipway/server/cloud/aws"
 	"slipway/server/control"
-	"slipway/server/passwords"
-	"slipway/server/records"
-	"slipway/server/rehearsals"
-	"slipway/server/standbys"
-	"slipway/server/volumes"
+	"slipway/server/data/passwords"
+	"slipway/server/data/rehearsals"
+	"slipway/server/data/standbys"
+	"slipway/server/data/volumes"
+	"slipway/server/edge/certificates"
+	"slipway/server/edge/dnsrecords"
 )
 
 const (
@@ -124,7 +124,7 @@ func (s *Server) term(ctx context.Context) error {
 	group.Go(func() error { return s.askCanaries(ctx) })
 	if !s.isDrill() {
 		group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
-		group.Go(func() error { return records.Run(ctx, s.records()) })
+		group.Go(func() error { return dnsrecords.Run(ctx, s.dnsRecords()) })
 		group.Go(func() error { return s.git.Run(ctx) })
 		group.Go(func() error { return s.alerts.Run(ctx) })
 		group.Go(func() error { return s.control.RenewLogins(ctx) }) // a drill would use up the refresh tokens

@@ -20,8 +20,8 @@ import (
 	"slipway/e2e/await"
 	"slipway/e2e/issuer"
 	"slipway/raftstore/state"
+	"slipway/server/auth/logins"
 	"slipway/server/control"
-	"slipway/server/logins"
 )
 
 // loginRack is a rack with a login provider. Its console has one name, behind which the servers take turns.

@@ -11,7 +11,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
-	"slipway/server/gossip"
+	"slipway/server/peers/gossip"
 )
 
 const (

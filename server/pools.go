@@ -7,10 +7,10 @@ import (
 	"slipway/api/machine"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/aws"
+	"slipway/server/capacity/pools"
+	"slipway/server/capacity/sizing"
+	"slipway/server/cloud/aws"
 	"slipway/server/control"
-	"slipway/server/pools"
-	"slipway/server/sizing"
 )
 
 // newProvider returns what adds machines to pools and removes them, while this server is the leader.

@@ -12,10 +12,10 @@ import (
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
+	"slipway/server/blobs/registry"
+	"slipway/server/blobs/vault"
 	"slipway/server/control"
-	"slipway/server/recovery"
-	"slipway/server/registry"
-	"slipway/server/vault"
+	"slipway/server/data/recovery"
 )
 
 // newKeeper returns what keeps the rack in its bucket.

@@ -26,9 +26,9 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/gossip"
-	"slipway/server/objects"
-	"slipway/server/registry"
+	"slipway/server/blobs/objects"
+	"slipway/server/blobs/registry"
+	"slipway/server/peers/gossip"
 )
 
 // clientTLS returns the configuration of an attacker's client. It accepts any server, and shows its certificate

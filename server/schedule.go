@@ -11,7 +11,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/scheduler"
-	"slipway/server/jobs"
+	"slipway/server/capacity/jobs"
 	"slipway/server/steps"
 	"slipway/server/steps/ingress"
 )

@@ -15,7 +15,7 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
-	"slipway/server/forward"
+	"slipway/server/peers/forward"
 )
 
 const (

@@ -6,10 +6,10 @@ import (
 
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
-	"slipway/server/bucket"
+	"slipway/server/blobs/bucket"
+	"slipway/server/blobs/vault"
 	"slipway/server/control"
-	"slipway/server/recovery"
-	"slipway/server/vault"
+	"slipway/server/data/recovery"
 )
 
 // The directories of the vault and of the images in the data directory.

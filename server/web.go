@@ -17,8 +17,8 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/console"
 	"slipway/server/convox"
-	"slipway/server/forward"
 	"slipway/server/git"
+	"slipway/server/peers/forward"
 )
 
 // memoryListener is an in-memory listener. The REST API calls the gRPC server of this process through it, so that its

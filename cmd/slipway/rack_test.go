@@ -25,9 +25,9 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server"
 	"slipway/server/auth"
-	"slipway/server/certificates"
+	"slipway/server/blobs/objects"
 	"slipway/server/control"
-	"slipway/server/objects"
+	"slipway/server/edge/certificates"
 	"slipway/server/steps"
 )
 

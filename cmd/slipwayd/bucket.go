@@ -12,8 +12,8 @@ import (
 	"golang.org/x/term"
 
 	"slipway/api"
-	"slipway/server/bucket"
-	"slipway/server/recovery"
+	"slipway/server/blobs/bucket"
+	"slipway/server/data/recovery"
 )
 
 // bucketFlags name a rack in a bucket.

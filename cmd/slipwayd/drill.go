@@ -19,7 +19,7 @@ import (
 
 	"slipway/api"
 	"slipway/server"
-	"slipway/server/bucket"
+	"slipway/server/blobs/bucket"
 )
 
 // In a drill, the scratch rack finds its bucket at doorAddr. That leads to the socket doorFile, behind which the

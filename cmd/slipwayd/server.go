@@ -15,8 +15,8 @@ import (
 	"slipway/api"
 	"slipway/cmd/slipwayd/upload"
 	"slipway/server"
-	"slipway/server/kms"
-	"slipway/server/pools"
+	"slipway/server/capacity/pools"
+	"slipway/server/cloud/kms"
 	"slipway/server/steps"
 	"slipway/server/steps/reap"
 )

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/server/githosts"
+	"slipway/server/git/githosts"
 )
 
 // forge is a Gitea in the bubble, whose repositories have the IDs 1 and 2. A commit has only a manifest. e2e/real has

@@ -14,7 +14,7 @@ import (
 	"slipway/agent/build"
 	"slipway/api"
 	"slipway/e2e/need"
-	"slipway/server/registry"
+	"slipway/server/blobs/registry"
 )
 
 // smallDisk mounts a small disk at a directory until the test ends.

@@ -31,7 +31,7 @@ import (
 	"slipway/api"
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/need"
-	"slipway/server/registry"
+	"slipway/server/blobs/registry"
 )
 
 func TestMain(m *testing.M) {

@@ -20,7 +20,7 @@ import (
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/codec"
 	"slipway/raftstore/state"
-	"slipway/server/raftlink"
+	"slipway/server/peers/raftlink"
 )
 
 // written takes the writes of a benchmark.

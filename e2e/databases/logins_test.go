@@ -8,7 +8,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/need"
 	"slipway/manifest"
-	"slipway/server/backups"
+	"slipway/server/data/backups"
 )
 
 // fromTheNetwork log in at the second address, with $user and $password.

@@ -24,7 +24,7 @@ import (
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/manifest"
-	"slipway/server/backups"
+	"slipway/server/data/backups"
 )
 
 // scratch has the unpacked images.

@@ -122,9 +122,9 @@ var Mutants = []Mutant{
 	{"drop lines for a wrong password", "agent/logdrains/next.go", "p.Limit = 1 //",
 		"if p.Limit = 1; lines > 0 {\n\t\t\treturn p, Decision{Refused: lines}\n\t\t} //", Finder{"./agent/logdrains", "TestWhatFollowsFromAnAnswer"}},
 	{"ask for a machine twice", "server/steps/pools/size.go", "return m.Phase.Coming() && (",
-		"return m.Phase.Coming() && m.Phase != pools.Asked && (", Finder{"./server/sizing", "TestPoolsGrow"}},
+		"return m.Phase.Coming() && m.Phase != pools.Asked && (", Finder{"./server/capacity/sizing", "TestPoolsGrow"}},
 	{"take a machine that still runs something", "server/steps/pools/advance.go", "\t\tlive = true\n",
-		"\t\tlive = len(n.RoutesDraining) > 0\n", Finder{"./server/sizing", "TestPoolsGrow"}},
+		"\t\tlive = len(n.RoutesDraining) > 0\n", Finder{"./server/capacity/sizing", "TestPoolsGrow"}},
 
 	{"a canary overlooks requests that hang", "server/steps/canary/judge.go", "t.Errors, t.Abandoned, t.ClientErrors}",
 		"t.Errors, 0, t.ClientErrors}", Finder{"./server/steps/canary", "TestNext"}},
@@ -157,7 +157,7 @@ var Mutants = []Mutant{
 		"case len(unsaved) >= 0:", Finder{"./e2e/bubble", "TestWhileADeploymentWaitsForItsBackup"}},
 	{"a backup freezes nothing", "agent/files/backup.go", "for id := range users {",
 		"for id := range map[api.ProcessID]bool{} {",
-		Finder{"./server/volumes", "TestAFreezeHasALimit"}},
+		Finder{"./server/data/volumes", "TestAFreezeHasALimit"}},
 	{"empty a database on the word of the servers", "agent/containers/expect.go", "if !exists(mark) {",
 		"if mark == \"\" {", Finder{"./agent/containers", "TestOnlyAnUnfinishedFirstStartIsRemoved"}},
 
@@ -189,7 +189,7 @@ var Mutants = []Mutant{
 		"next.Todo, next.Counts.Succeeded = ranges.Below(j.Spec.Tasks), 0\n\tc.saveJob(next)", storm},
 	{"a queue does not count the memory in use", "api/job.go", "(q.Memory-q.Used.Memory)/ask.Memory",
 		"q.Memory/ask.Memory", storm},
-	{"a job waits without a reason", "server/jobs/step.go", "cmds = append(cmds, state.NoteJobs{Waits: part})",
+	{"a job waits without a reason", "server/capacity/jobs/step.go", "cmds = append(cmds, state.NoteJobs{Waits: part})",
 		"_ = part", storm},
 	{"keep no room for a large task", "scheduler/tasks.go", "c.take(best, sh, grant)", "_ = grant",
 		scenario("TestALargeTaskDoesNotStarve")},
@@ -200,9 +200,9 @@ var Mutants = []Mutant{
 		Finder{"./raftstore/state", "TestTokensFollowApps"}},
 
 	// Backups.
-	{"prove a backup that did not load", "server/backups/prove.go", "rehearse(b, source, sh, nil); err != nil {",
+	{"prove a backup that did not load", "server/data/backups/prove.go", "rehearse(b, source, sh, nil); err != nil {",
 		"rehearse(b, source, sh, nil); err != nil && b.Type == \"\" {",
-		Finder{"./server/backups", "TestOnlyWhatWasComparedIsProved"}},
+		Finder{"./server/data/backups", "TestOnlyWhatWasComparedIsProved"}},
 
 	// The agent.
 	{"ignore the stop", "agent/next.go", "case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != \"\":",

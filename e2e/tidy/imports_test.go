@@ -28,7 +28,7 @@ var layers = []layer{
 }
 
 // awsSDK are the packages that may use the SDK of AWS.
-const awsSDK = "server/aws server/kms server/records agent/ec2 internal/awsjson cmd/slipway/stack"
+const awsSDK = "server/cloud/aws server/cloud/kms server/edge/dnsrecords agent/ec2 internal/awsjson cmd/slipway/stack"
 
 func below(pkg, folders string) bool {
 	return slices.ContainsFunc(strings.Fields(folders), func(f string) bool { return within(pkg, f) })
@@ -80,7 +80,7 @@ func TestWrongImportsAreFound(t *testing.T) {
 		"cmd/slipwayd/sim":     "slipway/cmd/slipway/nomad",
 		"cmd/slipway/nomad":    "github.com/hashicorp/nomad/api",
 		"cmd/slipwayd":         "slipway/e2e/rig",
-		"server/backups":       "github.com/aws/aws-sdk-go-v2/aws",
+		"server/data/backups":  "github.com/aws/aws-sdk-go-v2/aws",
 	} {
 		if forbidden(pkg, path) == "" {
 			t.Errorf("%s may import %s", pkg, path)

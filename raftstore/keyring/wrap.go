@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 )
 
-// Wrapper encrypts the key of a file with one that is not on the machine. server/kms implements it.
+// Wrapper encrypts the key of a file with one that is not on the machine. server/cloud/kms implements it.
 type Wrapper interface {
 	// Wrap returns a new key of 32 bytes, and what Unwrap needs to return it again, as JSON. Unwrap does so only for the
 	// same rack.

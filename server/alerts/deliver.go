@@ -10,7 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/server/channels"
+	"slipway/server/alerts/channels"
 	"slipway/server/steps/alerts"
 )
 

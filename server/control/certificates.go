@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/certificates/bundle"
+	"slipway/server/edge/certificates/bundle"
 	"slipway/server/steps/certificates"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/channels"
+	"slipway/server/alerts/channels"
 )
 
 // silenceMax is the longest silence. People forget them.

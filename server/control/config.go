@@ -14,8 +14,8 @@ import (
 	"slipway/internal/history"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
-	"slipway/server/domains"
-	"slipway/server/githosts"
+	"slipway/server/edge/domains"
+	"slipway/server/git/githosts"
 )
 
 // Images is the part of the registry that exports and imports need.

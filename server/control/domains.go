@@ -14,7 +14,7 @@ import (
 	"slipway/api/hostname"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/domains"
+	"slipway/server/edge/domains"
 )
 
 // ListDomains lists the host names of the apps that the caller may see, and those that such an app waits for. If an

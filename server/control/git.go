@@ -15,7 +15,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/githosts"
+	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
 )
 

@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/githosts"
+	"slipway/server/git/githosts"
 )
 
 // GitHost opens the secrets of a git host.

@@ -9,7 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/jobs"
+	"slipway/server/capacity/jobs"
 )
 
 // jobWaitMax is the longest that a call waits for the end of a job.

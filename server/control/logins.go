@@ -8,7 +8,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/logins"
+	"slipway/server/auth/logins"
 )
 
 // GetLogins describes the provider, the rules, and the people who have logged in.

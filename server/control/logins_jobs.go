@@ -9,7 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/logins"
+	"slipway/server/auth/logins"
 )
 
 // jobExtendAfter is the age from which another login extends the token of a job. So a job, or whoever has its ID

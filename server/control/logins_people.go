@@ -8,7 +8,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/logins"
+	"slipway/server/auth/logins"
 )
 
 // The calls in this file need no token. None writes before the provider has named a person whom a rule matches.

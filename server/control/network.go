@@ -13,7 +13,7 @@ import (
 	"slipway/api/pb"
 	"slipway/internal/isolation"
 	"slipway/raftstore/state"
-	"slipway/server/callers"
+	"slipway/server/dispatch/callers"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/scheduler"
-	"slipway/server/risks"
+	"slipway/server/troubles/risks"
 )
 
 // ListRisks says what would happen if each zone, node or server vanished now, for the apps that the caller may see.

@@ -8,7 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/server/logins"
+	"slipway/server/auth/logins"
 )
 
 // sourceMaxDefault limits the size of an uploaded source.

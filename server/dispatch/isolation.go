@@ -11,7 +11,7 @@ import (
 	"slipway/api/pb"
 	"slipway/internal/isolation"
 	"slipway/raftstore/state"
-	"slipway/server/callers"
+	"slipway/server/dispatch/callers"
 )
 
 // isolationDoc is who may call whom. It has addresses only while the policy guards something, so that an open rack does

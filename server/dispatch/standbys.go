@@ -7,7 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/server/standbys"
+	"slipway/server/data/standbys"
 )
 
 // addStandby completes the assignment of a standby. To its node it is a database like any other, so nothing changes

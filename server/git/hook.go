@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"slipway/server/githosts"
+	"slipway/server/git/githosts"
 )
 
 const (

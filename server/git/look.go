@@ -11,7 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/server/githosts"
+	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
 )
 

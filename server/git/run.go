@@ -13,7 +13,7 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/console"
-	"slipway/server/githosts"
+	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
 )
 

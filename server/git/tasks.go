@@ -11,7 +11,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/console"
 	"slipway/server/control"
-	"slipway/server/githosts"
+	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
 )
 

@@ -12,8 +12,8 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/scheduler"
-	"slipway/server/jobs"
-	"slipway/server/sizing"
+	"slipway/server/capacity/jobs"
+	"slipway/server/capacity/sizing"
 	"slipway/server/steps"
 	"slipway/server/steps/pools"
 )

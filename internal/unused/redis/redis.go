@@ -1,5 +1,5 @@
 // Package redis stands in for the client of Redis. The registry library uses it only if its configuration has the
-// address of a Redis, and that of server/registry has none.
+// address of a Redis, and that of server/blobs/registry has none.
 package redis
 
 import (

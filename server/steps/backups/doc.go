@@ -1,3 +1,3 @@
 // Package backups decides when the rack backs up a database: once a night, each at its own time. Package
-// slipway/server/backups makes the backups.
+// slipway/server/data/backups makes the backups.
 package backups

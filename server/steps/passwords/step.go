@@ -1,4 +1,4 @@
-// Package passwords decides how the change of a resource's password goes on. Package slipway/server/passwords tells the
+// Package passwords decides how the change of a resource's password goes on. Package slipway/server/data/passwords tells the
 // database.
 package passwords
 

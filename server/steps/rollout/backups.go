@@ -20,7 +20,7 @@ const backupTries = 2
 const backupAgain = 5 * time.Second
 
 // awaitBackups reports whether a deployment must not go on, because volumes that it gives to another image are not
-// backed up. Package slipway/server/volumes makes the backups, and a new leader begins them anew.
+// backed up. Package slipway/server/data/volumes makes the backups, and a new leader begins them anew.
 func (p *pass) awaitBackups(d api.Deployment) bool {
 	if !d.BackingUp {
 		return false

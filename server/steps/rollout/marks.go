@@ -11,7 +11,7 @@ import (
 const markMax = 30 * time.Second
 
 // awaitsMarks asks for a restore point in each database of the app, and reports whether the first hook has to wait for
-// one. Package slipway/server/wal writes them.
+// one. Package slipway/server/data/wal writes them.
 func (p *pass) awaitsMarks(d *api.Deployment) bool {
 	if len(p.v.Unmarked(d)) == 0 {
 		return false

@@ -1,0 +1,46 @@
+package backups
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"strconv"
+	"strings"
+
+	"slipway/api"
+	"slipway/server/data/helper"
+)
+
+// shell runs a script in a process.
+func (r *Runner) shell(ctx context.Context, p *api.Process, script string, in io.Reader, out io.Writer) error {
+	return helper.Shell(ctx, r.cfg.Agents, p, script, in, out)
+}
+
+// shellOf returns the shell of a process, which ends with ctx.
+func (r *Runner) shellOf(ctx context.Context, p *api.Process) Shell {
+	return func(script string, in io.Reader, out io.Writer) error { return r.shell(ctx, p, script, in, out) }
+}
+
+// countRows runs a script that writes a line for each table, and returns the numbers of rows.
+func (r *Runner) countRows(ctx context.Context, p *api.Process, script string) (rows, error) {
+	var out bytes.Buffer
+	if err := r.shell(ctx, p, script, nil, &out); err != nil {
+		return nil, err
+	}
+	return parseRows(out.String()), nil
+}
+
+// parseRows reads the lines of Tools.Count.
+func parseRows(out string) rows {
+	all := rows{}
+	for line := range strings.Lines(out) {
+		line = strings.TrimSpace(line)
+		at := strings.LastIndexByte(line, '|')
+		n, err := strconv.ParseInt(line[at+1:], 10, 64)
+		if at < 0 || err != nil {
+			continue // other output of a tool
+		}
+		all[line[:at]] = n
+	}
+	return all
+}

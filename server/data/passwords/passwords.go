@@ -1,0 +1,223 @@
+// Package passwords makes databases accept the passwords that the state says, and no others. It does so during a
+// change, and whenever a database with a changed password starts, because older data have older passwords.
+package passwords
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+	"slipway/server/data/helper"
+	"slipway/server/steps/passwords"
+)
+
+// Store is the replicated state.
+type Store interface {
+	Propose(ctx context.Context, e state.Entry) (state.Result, error)
+	View() *state.View
+	// Next returns a view whose index is above after, as soon as there is one.
+	Next(ctx context.Context, after uint64) (*state.View, error)
+}
+
+// Secrets opens the secrets in the state.
+type Secrets interface {
+	Release(r *api.Release) (api.ReleaseSecrets, error)
+	Logins(r *api.VolumeRecord) (api.Logins, error)
+}
+
+// Config is what Run needs.
+type Config struct {
+	Store   Store
+	Agents  helper.Agents
+	Secrets Secrets
+	Now     func() time.Time
+	Log     *slog.Logger
+}
+
+const (
+	// lookEvery is the wait between two looks at a change, and tryAgain that after an error.
+	lookEvery, tryAgain = 250 * time.Millisecond, 2 * time.Second
+	// tellMax limits the wait for a database.
+	tellMax = time.Minute
+)
+
+// told is what a process has been told.
+type told struct {
+	process api.ProcessID
+	number  int
+	logins  int // how many work
+}
+
+// keeper has a goroutine for each resource with something to do.
+type keeper struct {
+	Config
+	mu   sync.Mutex
+	busy map[api.VolumeID]bool
+	told map[api.VolumeID]told
+}
+
+// Run keeps the passwords of all resources until ctx ends. A new leader tells each database again.
+func Run(ctx context.Context, cfg Config) error {
+	k := &keeper{Config: cfg, busy: map[api.VolumeID]bool{}, told: map[api.VolumeID]told{}}
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	for v := cfg.Store.View(); ; {
+		k.mu.Lock()
+		for r := range v.Passwords() {
+			if !k.busy[r.ID] && k.open(v, r) {
+				k.busy[r.ID] = true
+				tasks.Go(func() { k.keep(ctx, r.App, r.ID) })
+			}
+		}
+		k.mu.Unlock()
+		var err error
+		if v, err = cfg.Store.Next(ctx, v.Index()); err != nil {
+			if ctx.Err() != nil {
+				return nil
+			}
+			return err
+		}
+	}
+}
+
+// due returns what a process must have been told.
+func due(r *api.VolumeRecord, p *api.Process) told {
+	return told{p.ID, r.Password.Number, len(new(api.Logins).Accepted(r.Password.Phase))}
+}
+
+// open reports whether there is something to do for a resource. The caller holds mu.
+func (k *keeper) open(v *state.View, r *api.VolumeRecord) bool {
+	p := passwords.Server(v, r)
+	return !r.Password.Phase.Ended() || p != nil && k.told[r.ID] != due(r, p)
+}
+
+// next returns a resource and the newest state. If there is nothing to do, it returns nil, and Run may begin again.
+func (k *keeper) next(app api.AppName, id api.VolumeID) (*state.View, *api.VolumeRecord) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	v := k.Store.View()
+	if r, ok := v.Volume(app, id); ok && r.Password != nil && k.open(v, r) {
+		return v, r
+	}
+	delete(k.busy, id)
+	return nil, nil
+}
+
+func (k *keeper) keep(ctx context.Context, app api.AppName, id api.VolumeID) {
+	for v, r := k.next(app, id); r != nil; v, r = k.next(app, id) {
+		wait := lookEvery
+		if err := k.step(ctx, v, r); err != nil && ctx.Err() == nil {
+			k.Log.Warn("password of a resource not set yet", "app", app, "resource", r.Name(), "err", err)
+			wait = tryAgain
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+	}
+}
+
+// step tells the database its logins if it does not know them, and proposes what follows.
+func (k *keeper) step(ctx context.Context, v *state.View, r *api.VolumeRecord) error {
+	logins, err := k.Secrets.Logins(r)
+	if err != nil {
+		return err
+	}
+	facts := passwords.Facts{Uses: k.uses(v, &logins)}
+	if p := passwords.Server(v, r); p != nil {
+		err = k.tell(ctx, r, p, &logins)
+		facts.Accepted = err == nil
+		if exit, refused := errors.AsType[*helper.ExitError](err); refused {
+			facts.Refusal = strings.Join(strings.Fields(hide(exit.Error(), &logins)), " ")
+			err = errors.New(facts.Refusal)
+		}
+	}
+	facts.Now = k.Now()
+	for _, cmd := range passwords.Step(v, r, facts) { // the state refuses what is out of date
+		if _, failed := k.Store.Propose(ctx, state.Entry{At: k.Now(), Actor: "rack", Command: cmd}); failed != nil {
+			return errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+// hide takes the passwords out of a text: a server may quote the statement that it refuses.
+func hide(text string, logins *api.Logins) string {
+	for _, password := range logins.Passwords() {
+		text = strings.ReplaceAll(text, password, "…")
+	}
+	return text
+}
+
+// tell is Tell, unless the process knows its logins.
+func (k *keeper) tell(ctx context.Context, r *api.VolumeRecord, p *api.Process, logins *api.Logins) error {
+	k.mu.Lock()
+	known := k.told[r.ID] == due(r, p)
+	k.mu.Unlock()
+	if known {
+		return nil
+	}
+	err := Tell(ctx, k.Agents, r, p, logins)
+	_, refused := errors.AsType[*helper.ExitError](err)
+	unchanged := r.Password.Number == 1 && r.Password.Phase == api.PasswordFailed // it has only ever had one
+	if err == nil || refused && unchanged {
+		k.mu.Lock()
+		k.told[r.ID] = due(r, p)
+		k.mu.Unlock()
+	}
+	return err
+}
+
+// Tell makes the server in a process of a resource accept the logins of the present phase, and no others.
+func Tell(ctx context.Context, agents helper.Agents, r *api.VolumeRecord, p *api.Process, logins *api.Logins) error {
+	ctx, cancel := context.WithTimeout(ctx, tellMax)
+	defer cancel()
+	var lines strings.Builder
+	for _, login := range logins.Accepted(r.Password.Phase) {
+		fmt.Fprintln(&lines, login.Password, login.User)
+	}
+	return helper.Shell(ctx, agents, p, manifest.ToolsOf(r.Resource).Logins, strings.NewReader(lines.String()), nil)
+}
+
+// uses returns Facts.Uses. A release that cannot be read counts as one with the password.
+func (k *keeper) uses(v *state.View, logins *api.Logins) func(*api.Process) bool {
+	opened := map[api.ReleaseID]*api.ReleaseSecrets{}
+	return func(p *api.Process) bool {
+		spec, ok := v.Spec(p.Release, p.Service)
+		if !ok {
+			return false
+		}
+		if opened[p.Release] == nil {
+			release, _ := v.Release(p.Release)
+			secrets, err := k.Secrets.Release(release)
+			if err != nil {
+				return true
+			}
+			opened[p.Release] = &secrets
+		}
+		secrets := opened[p.Release]
+		own := secrets.Services[p.Service]
+		configs, files := secrets.FilesOf(spec)
+		texts := slices.Clone(own.Command)
+		for _, values := range []map[string]string{own.Env, configs, files} {
+			texts = slices.AppendSeq(texts, maps.Values(values))
+		}
+		for _, command := range own.Moments {
+			texts = append(texts, command...)
+		}
+		if p.Run != nil {
+			texts = slices.Concat(texts, secrets.Timers[p.Run.Timer], own.Hooks[p.Run.Hook])
+		}
+		return slices.ContainsFunc(texts, logins.In)
+	}
+}

@@ -1,0 +1,198 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/blobs/bucket"
+	"slipway/server/blobs/registry"
+	"slipway/server/blobs/vault"
+)
+
+// Store is the replicated state.
+type Store interface {
+	Propose(ctx context.Context, e state.Entry) (state.Result, error)
+	View() *state.View
+	// Next returns a view whose index is above after, as soon as there is one.
+	Next(ctx context.Context, after uint64) (*state.View, error)
+	// Export writes a view with extra files, in plain text.
+	Export(ctx context.Context, w io.Writer, view *state.View, extra map[string][]byte) error
+}
+
+// Images is the registry of the rack.
+type Images interface {
+	Parts(ctx context.Context, repo, digest string) (parts []registry.Part, mediaType string, err error)
+	OpenPart(p registry.Part) (io.ReadCloser, error)
+	SharedTags(ctx context.Context) ([]registry.SharedTag, error)
+}
+
+// Config configures a Keeper.
+type Config struct {
+	Store    Store
+	Epoch    string // of the servers
+	Vault    *vault.Store
+	Key      vault.Key
+	Images   Images
+	Archives Archives
+	// Keyring returns the keys of the servers, in plain text.
+	Keyring func() ([]byte, error)
+	Bucket  func(*state.BackupStore) (*bucket.Client, error)
+	// CheckDumps looks for all backups of databases in the bucket, and reads those that are due. It returns the names of
+	// those that are missing or damaged, and has them stored again.
+	CheckDumps func(ctx context.Context, due func(name string) bool) ([]string, error)
+	Rand       func() uint64
+	Log        *slog.Logger
+}
+
+// Keeper keeps the state, the images and the vault of the rack in its bucket.
+type Keeper struct {
+	cfg     Config
+	session atomic.Pointer[session] // nil unless it writes
+}
+
+// New returns a Keeper.
+func New(cfg Config) *Keeper { return &Keeper{cfg: cfg} }
+
+// The waits after an error.
+const retryMin, retryMax = time.Second, 30 * time.Second
+
+// Run does the work of the leader until ctx ends.
+func (k *Keeper) Run(ctx context.Context) error {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { k.runComebacks(ctx) })
+	for v := k.cfg.Store.View(); ctx.Err() == nil; v = k.cfg.Store.View() {
+		same, changed := context.WithCancel(ctx)
+		var watch sync.WaitGroup
+		watch.Go(func() {
+			defer changed()
+			for now, err := v, error(nil); err == nil && settingsOf(now) == settingsOf(v); {
+				now, err = k.cfg.Store.Next(same, now.Index())
+			}
+		})
+		for wait := retryMin; same.Err() == nil; wait = min(2*wait, retryMax) {
+			if err := k.keep(same, v); err != nil && same.Err() == nil {
+				k.cannotBegin(same, v, err)
+			}
+			pause(same, wait, nil)
+		}
+		watch.Wait()
+	}
+	return nil
+}
+
+// settings is what a session depends on.
+type settings struct {
+	store *state.BackupStore // nil if nothing is to be written
+	life  string
+}
+
+func settingsOf(v *state.View) settings {
+	store, ok := v.BackupStore()
+	if !ok || v.Format() < state.FormatVolumes || v.Recovery().Drill {
+		return settings{}
+	}
+	return settings{store, v.Recovery().Life.ID}
+}
+
+// keep writes to the bucket until ctx ends. If the rack has no life of its own there, it only begins one.
+func (k *Keeper) keep(ctx context.Context, v *state.View) error {
+	store, life := settingsOf(v).store, v.Recovery().Life
+	if store == nil {
+		<-ctx.Done()
+		return nil
+	}
+	client, err := k.cfg.Bucket(store)
+	if err != nil {
+		return err
+	}
+	at := place{client, v.Rack().ClusterID, life.ID}
+	if life.Bucket == store.URL() && life.Epoch == k.cfg.Epoch {
+		s := newSession(k, at, life)
+		k.session.Store(s)
+		defer k.session.Store(nil)
+		s.run(ctx)
+		return nil
+	}
+	if life.Bucket == store.URL() { // the state is from a file or from a survivor, and the bucket may know more
+		if err := k.cfg.Vault.Inherit(ctx, at.vault()); err != nil {
+			return err
+		}
+	}
+	return k.propose(ctx, state.BeginLife{ID: newLife(k.cfg.Rand()), Epoch: k.cfg.Epoch})
+}
+
+// cannotBegin records why nothing is written.
+func (k *Keeper) cannotBegin(ctx context.Context, v *state.View, why error) {
+	if k.cfg.Store.View().Recovery().Status.Problem == "" {
+		status := api.BucketStatus{At: time.Now(), Problem: why.Error(), Failing: time.Now()}
+		why = errors.Join(why, k.propose(ctx, state.NoteBucket{Life: v.Recovery().Life.ID, Status: status}))
+	}
+	k.cfg.Log.Warn("nothing is written to the bucket", "err", why)
+}
+
+func newLife(seed uint64) string { return strings.ToLower(api.NewIDs(seed).Suffix()) }
+
+// propose applies a command, or returns why not.
+func (k *Keeper) propose(ctx context.Context, cmd state.Command) error {
+	res, err := k.cfg.Store.Propose(ctx, state.Entry{At: time.Now(), Actor: "rack", Command: cmd})
+	if err == nil && res.Err != nil {
+		return res.Err
+	}
+	return err
+}
+
+// Describe says what the bucket has now. Only the leader knows more than the state.
+func (k *Keeper) Describe(ctx context.Context, v *state.View) *api.Recovery {
+	if v.Format() < state.FormatVolumes {
+		return nil
+	}
+	r := v.Recovery()
+	out := &api.Recovery{KeyCreated: r.KeyCreated, Life: r.Life.ID, BucketStatus: r.Status, Comebacks: r.Comebacks}
+	if r.Recipient != "" {
+		out.Key = api.RecoveryKeyID(r.Recipient)
+	}
+	if s := k.session.Load(); s != nil && s.life.ID == r.Life.ID {
+		out.BucketStatus = s.status(time.Now())
+	}
+	out.Data = Recoverables(v, out.BucketStatus)
+	k.freshen(ctx, v, out.Data, out.BucketStatus)
+	return out
+}
+
+// Check reads everything in the bucket, and has what is missing or damaged stored again.
+func (k *Keeper) Check(ctx context.Context) error {
+	s := k.session.Load()
+	if s == nil {
+		return api.Errorf(api.CodeUnavailable, "the rack does not write to a bucket now; see: slipway status")
+	}
+	if err := s.check(ctx, func(string) bool { return true }); err != nil {
+		return err
+	}
+	return s.note(ctx)
+}
+
+// pause waits for a time or a value, and reports whether ctx still lasts.
+func pause(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	case <-early:
+	}
+	return ctx.Err() == nil
+}
+
+// spoiled reports whether an error says that a file of the bucket is missing or damaged, so that it is no use to wait.
+func spoiled(err error) bool {
+	return errors.Is(err, vault.ErrDamaged) || api.CodeOf(err) == api.CodeNotFound
+}

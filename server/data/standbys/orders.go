@@ -1,0 +1,185 @@
+package standbys
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"slipway/api"
+	"slipway/server/data/helper"
+	"slipway/server/steps/standbys"
+)
+
+// askMax limits a question to a server, and orderMax any other order. That may wait for a checkpoint, or for replay.
+const (
+	askMax   = 3 * time.Second
+	orderMax = 10 * time.Minute
+)
+
+// copies carries out orders for the copies of one database.
+type copies struct {
+	cfg Config
+	// life ends the sessions. These stay open between questions, so that a server with too many clients still answers.
+	life     context.Context
+	mu       sync.Mutex
+	sessions map[api.ProcessID]session
+}
+
+type session struct {
+	*pgconn.PgConn
+	end context.CancelFunc
+}
+
+// carryOut carries out an order.
+func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer {
+	ctx, cancel := context.WithTimeout(ctx, orderMax)
+	defer cancel()
+	var a standbys.Answer
+	var err error
+	switch o.Kind {
+	case standbys.Poll:
+		a, err = c.poll(ctx, o)
+	case standbys.Listen:
+		var rows [][][]byte
+		rows, err = c.ask(ctx, o.Process, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'")
+		a.Streams = len(rows) > 0
+	case standbys.Join:
+		var login bytes.Buffer
+		if err = helper.Shell(ctx, c.cfg.Agents, o.Primary, script("invite", o), nil, &login); err == nil {
+			err = helper.Shell(ctx, c.cfg.Agents, o.Process, script("join", o), &login, nil)
+		}
+	default:
+		a, err = c.run(ctx, o)
+	}
+	if err != nil {
+		a.Problem = err.Error()
+	}
+	return a
+}
+
+// functions has what role.sh calls for each kind of order.
+var functions = map[standbys.Kind]string{
+	standbys.Reach:      `pg_isready -q -t 3 -h "$primary"`,
+	standbys.Lead:       "lead && timeline",
+	standbys.Follow:     "follow && timeline",
+	standbys.Fence:      "fence && timeline",
+	standbys.Checkpoint: "sql -c CHECKPOINT",
+}
+
+// run carries out an order with a script. What that writes ends with the timeline of the copy, if it is known.
+func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, err error) {
+	var out bytes.Buffer
+	err = helper.Shell(ctx, c.cfg.Agents, o.Process, script(functions[o.Kind], o), nil, &out)
+	numbers := []any{&a.Timeline}
+	switch exit, ok := errors.AsType[*helper.ExitError](err); {
+	case err == nil && o.Kind == standbys.Fence:
+		if _, err := fmt.Fscan(&out, &a.Position, &a.Timeline); err != nil {
+			return standbys.Answer{}, fmt.Errorf("read the position of the standby: %w", err)
+		}
+		return a, nil
+	case err == nil:
+	case ok && exit.Code == exitNewer:
+		numbers, err = []any{&a.Newer, &a.Timeline}, errors.New("it has newer roles")
+	case ok && exit.Code == exitWasStandby:
+		a.WasStandby, err = true, errors.New(api.ProblemForgotten)
+	case ok && exit.Code == api.ExitWasPrimary:
+		a.WasPrimary = true
+	default:
+		return a, err
+	}
+	_, _ = fmt.Fscan(&out, numbers...) // what is missing is not known
+	return a, err
+}
+
+// pollQuery returns a row for each sender, and then one for the primary.
+const pollQuery = `SELECT substr(application_name, 9), coalesce(flush_lsn - '0/0', 0), sync_priority > 0,
+	coalesce(replay_lsn - '0/0', 0)
+FROM pg_stat_replication WHERE usename = 'slipway_standby' AND application_name ~ '^slipway_[0-9]{1,9}$';
+SELECT current_setting('synchronous_standby_names'), pg_current_wal_flush_lsn() - '0/0'`
+
+func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer, err error) {
+	rows, err := c.ask(ctx, o.Process, pollQuery)
+	for i, row := range rows {
+		position, garbled := strconv.ParseUint(string(row[1]), 10, 64)
+		if err = errors.Join(err, garbled); i == len(rows)-1 {
+			a.Obeys, a.Position = string(row[0]) == waitsFor(o), standbys.Position(position)
+			break
+		}
+		number, garbled := strconv.ParseInt(string(row[0]), 10, 32)
+		replayed, unread := strconv.ParseUint(string(row[3]), 10, 64)
+		err = errors.Join(err, garbled, unread)
+		a.Senders = append(a.Senders, standbys.Sender{
+			Standby: int32(number), Flushed: standbys.Position(position), Replayed: standbys.Position(replayed),
+			Sync: string(row[2]) == "t",
+		})
+	}
+	return a, err
+}
+
+// ask returns the rows of the statements of a query.
+func (c *copies) ask(ctx context.Context, p *api.Process, query string) (rows [][][]byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	s, err := c.session(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	results, err := s.Exec(ctx, query).ReadAll()
+	if err != nil {
+		s.end()
+		return nil, err
+	}
+	for _, r := range results {
+		rows = append(rows, r.Rows...)
+	}
+	c.keep(p.ID, s)
+	return rows, nil
+}
+
+// session takes the session with a process, or opens one.
+func (c *copies) session(ctx context.Context, p *api.Process) (session, error) {
+	c.mu.Lock()
+	s, open := c.sessions[p.ID]
+	delete(c.sessions, p.ID)
+	c.mu.Unlock()
+	if open {
+		return s, nil
+	}
+	release, ok := c.cfg.Store.View().Release(p.Release)
+	if !ok {
+		return s, api.NotFound("release", string(p.Release), nil)
+	}
+	secrets, err := c.cfg.Secrets.Release(release)
+	if err != nil {
+		return s, err
+	}
+	login := helper.LoginOf(secrets.Services[p.Service].Env)
+	login.Parameters = map[string]string{"role": "none", "statement_timeout": "0"}
+	life, end := context.WithCancel(c.life)
+	defer context.AfterFunc(ctx, end)()
+	conn, err := helper.Postgres(life, c.cfg.Agents, p, login)
+	if err != nil {
+		end()
+	}
+	return session{conn, end}, err
+}
+
+// keep keeps a session for the next question, and ends those of processes that have ended.
+func (c *copies) keep(id api.ProcessID, s session) {
+	v := c.cfg.Store.View()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for other, open := range c.sessions {
+		if p, ok := v.Process(other); other == id || !ok || !p.Live() {
+			open.end()
+			delete(c.sessions, other)
+		}
+	}
+	c.sessions[id] = s
+}

@@ -1,0 +1,173 @@
+// Package standbys keeps the standbys of Postgres databases. It is the leader's loop around the step of the same name,
+// and the scripts with which a copy takes its role. Each database has a goroutine, and each order under way another.
+package standbys
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/data/helper"
+	"slipway/server/steps"
+	"slipway/server/steps/standbys"
+)
+
+// Store is the replicated state.
+type Store interface {
+	Propose(ctx context.Context, e state.Entry) (state.Result, error)
+	View() *state.View
+	// Next returns a view whose index is above after, as soon as there is one.
+	Next(ctx context.Context, after uint64) (*state.View, error)
+}
+
+// Secrets opens the secrets of a release.
+type Secrets interface {
+	Release(r *api.Release) (api.ReleaseSecrets, error)
+}
+
+// Config configures Run.
+type Config struct {
+	Store   Store
+	Agents  helper.Agents
+	Secrets Secrets
+	Rand    func() uint64
+	Log     *slog.Logger
+}
+
+// lookEvery is the shortest time between two looks at the state, which may change thousands of times a second.
+// proposeAgain is the wait after a command was not applied.
+const (
+	lookEvery    = 10 * time.Millisecond
+	proposeAgain = 200 * time.Millisecond
+)
+
+// database is the loop of one database.
+type database struct {
+	Config
+	app     api.AppName
+	volume  api.VolumeID
+	leader  time.Time
+	changed chan struct{} // capacity 1
+	stop    context.CancelFunc
+}
+
+// Run keeps the standbys of all databases, until ctx ends.
+func Run(ctx context.Context, cfg Config) error {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	leader, running := time.Now(), map[api.VolumeID]*database{}
+	for v := cfg.Store.View(); ; {
+		now := map[api.VolumeID]*database{}
+		for r := range v.Replicated("") {
+			d := running[r.ID]
+			if delete(running, r.ID); d == nil {
+				own, stop := context.WithCancel(ctx)
+				d = &database{cfg, r.App, r.ID, leader, make(chan struct{}, 1), stop}
+				loops.Go(func() { d.run(own) })
+			}
+			select {
+			case d.changed <- struct{}{}:
+			default:
+			}
+			now[r.ID] = d
+		}
+		for _, d := range running {
+			d.stop()
+		}
+		running = now
+		if !sleep(ctx, lookEvery) {
+			return nil
+		}
+		var err error
+		if v, err = cfg.Store.Next(ctx, v.Index()); err != nil && ctx.Err() == nil {
+			return err
+		} else if err != nil {
+			return nil
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// answered is an order with its answer.
+type answered struct {
+	standbys.Order
+	standbys.Answer
+}
+
+// run takes steps until ctx ends: after each change of the state, each answer, and when the last step has asked for it.
+func (d *database) run(ctx context.Context) {
+	var orders sync.WaitGroup
+	defer orders.Wait()
+	var watch standbys.Watch
+	c := &copies{cfg: d.Config, life: ctx, sessions: map[api.ProcessID]session{}}
+	answers := make(chan answered)
+	for ctx.Err() == nil {
+		var next standbys.Decision
+		v := d.Store.View()
+		if r, ok := v.Volume(d.app, d.volume); ok {
+			next = watch.Step(v, r, steps.Input{Now: time.Now(), IDs: api.NewIDs(d.Rand()), Leader: d.leader})
+		}
+		for _, o := range next.Orders {
+			orders.Go(func() {
+				select {
+				case answers <- answered{o, d.carryOut(ctx, c, o)}:
+				case <-ctx.Done():
+				}
+			})
+		}
+		var due <-chan time.Time
+		switch {
+		case next.Command != nil && d.propose(ctx, next.Command):
+			continue
+		case next.Command != nil:
+			due = time.After(proposeAgain)
+		case !next.Wake.IsZero():
+			due = time.After(time.Until(next.Wake))
+		}
+		select {
+		case a := <-answers:
+			watch.Answered(a.Order, a.Answer, time.Now())
+		case <-d.changed:
+		case <-due:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// carryOut carries out an order. It gives up when its process has ended.
+func (d *database) carryOut(ctx context.Context, c *copies, o standbys.Order) standbys.Answer {
+	began := time.Now()
+	ctx, ended := helper.WhileLive(ctx, d.Store, o.Process.ID)
+	defer ended()
+	a := c.carryOut(ctx, o)
+	if o.Kind != standbys.Poll || a.Problem != "" {
+		d.Log.Debug("order answered", "app", d.app, "process", o.Process.ID, "order", o.Kind, "revision", o.Revision,
+			"took", time.Since(began), "position", a.Position, "problem", a.Problem)
+	}
+	return a
+}
+
+// propose reports whether a command was applied.
+func (d *database) propose(ctx context.Context, cmd state.Command) bool {
+	res, err := d.Store.Propose(ctx, state.Entry{At: time.Now(), Actor: "rack", Command: cmd})
+	if err == nil && res.Err != nil {
+		err = res.Err
+	}
+	if err != nil {
+		d.Log.Debug("command rejected", "app", d.app, "command", cmd.Type(), "err", err)
+	}
+	return err == nil
+}

@@ -1,0 +1,152 @@
+package wal
+
+import (
+	"cmp"
+	"context"
+	_ "embed" // for the scripts
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+
+	"slipway/api"
+	"slipway/server/data/helper"
+)
+
+var (
+	//go:embed scripts/unpack.sh
+	unpackScript string
+	//go:embed scripts/replay.sh
+	replayScript string
+)
+
+// The exit codes of replayScript.
+const (
+	exitDamaged = 65
+	exitFlawed  = 66
+)
+
+// target is a process that gets the data of an archive. No server runs in it.
+type target struct {
+	database
+	// flags are those of the server that is to use the data.
+	flags []string
+}
+
+// load restores a point. If a base backup cannot be read, it takes an older one.
+func (a archive) load(ctx context.Context, p api.Point, into target) error {
+	c, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	var failed error
+	for _, r := range c.ways(p) {
+		err := a.unpack(ctx, r.base, into)
+		if _, unreadable := errors.AsType[*fileError](err); unreadable && ctx.Err() == nil {
+			failed = cmp.Or(failed, err)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		last, err := a.sendWAL(ctx, r, p, into)
+		if err != nil {
+			return err
+		}
+		return replay(ctx, r, into, false, last, "recovery_target_lsn="+last.String())
+	}
+	return cmp.Or[error](failed, api.Errorf(api.CodeNotFound, "a file that it needs has gone from the vault"))
+}
+
+// prove restores a base backup up to its marker, and checks its tables and indexes. The error explains any other
+// verdict than proved.
+func (a archive) prove(ctx context.Context, r reach, into target) (verdict, error) {
+	var last lsn
+	err := a.unpack(ctx, r.base, into)
+	if err == nil {
+		last, err = a.sendWAL(ctx, r, r.point(r.base.ended, r.base.end), into)
+	}
+	if err == nil {
+		err = replay(ctx, r, into, true, last, "recovery_target_name="+marker(r.base.id))
+	}
+	_, unreadable := errors.AsType[*fileError](err)
+	_, wrong := errors.AsType[*invalidError](err)
+	exit, exited := errors.AsType[*helper.ExitError](err)
+	switch {
+	case err == nil:
+		return proved, nil
+	case ctx.Err() != nil, api.CodeOf(err) == api.CodeUnavailable:
+		return untried, err
+	case unreadable, wrong, exited && exit.Code == exitDamaged:
+		return damaged, err
+	case exited && exit.Code == exitFlawed:
+		return flawed, fmt.Errorf("it can be restored, but has corrupt data, which the database may have too: %s", exit)
+	}
+	return untried, err
+}
+
+// unpack puts the files of a base backup into the data directory of a target.
+func (a archive) unpack(ctx context.Context, b *base, into target) error {
+	flavour, err := flavourOf(ctx, into)
+	if err != nil {
+		return err
+	}
+	if flavour != b.flavour {
+		words := strings.NewReplacer("_", " ")
+		return api.Errorf(api.CodeConflict,
+			"the data of that time are those of Postgres %s, and the image has Postgres %s; add a database with the image of that time to the manifest, and restore with --to",
+			words.Replace(b.flavour), words.Replace(flavour))
+	}
+	return pipe(func(w io.Writer) error { return a.copyBase(ctx, b, w) }, func(r io.Reader) error {
+		err := into.shell(ctx, unpackScript, r, nil)
+		if _, exited := errors.AsType[*helper.ExitError](err); exited {
+			// tar can stumble over damage before the checksum at the end shows it. Then pipe returns that error.
+			_, _ = io.Copy(io.Discard, r)
+		}
+		return err
+	})
+}
+
+// copyBase writes the tar archive in a base backup.
+func (a archive) copyBase(ctx context.Context, b *base, w io.Writer) error {
+	name := b.files[0].Name
+	f, err := a.vault.Get(ctx, name)
+	if err != nil {
+		return &fileError{name, err}
+	}
+	defer f.Close()
+	z, err := zstd.NewReader(f)
+	if err != nil {
+		return err
+	}
+	defer z.Close()
+	n, err := z.WriteTo(w)
+	if err == nil && api.Bytes(n) != b.size {
+		err = fmt.Errorf("it has %d bytes instead of %d", n, int64(b.size))
+	}
+	if err != nil {
+		return &fileError{name, err} // if w has failed, pipe returns the reason for that
+	}
+	return nil
+}
+
+// replay lets Postgres replay the WAL in a target up to a setting. It fails if the WAL ends before that. last is where
+// the record begins that the setting names. The new timeline branches off that of this record, and not off a later one.
+func replay(ctx context.Context, r reach, into target, proof bool, last lsn, upTo string) error {
+	script := fmt.Sprintf("segment=%d proof=", uint64(r.base.segment))
+	if proof {
+		script += "yes"
+	}
+	script += "\nset --"
+	timeline := fmt.Sprintf("recovery_target_timeline=%d", r.history.path.timelineAt(last))
+	for _, flag := range slices.Concat(into.flags, []string{"-c", timeline, "-c", upTo}) {
+		script += " '" + strings.ReplaceAll(flag, "'", `'\''`) + "'"
+	}
+	if err := into.shell(ctx, script+"\n"+replayScript, nil, nil); err != nil {
+		return fmt.Errorf("replay the WAL: %w", err)
+	}
+	return nil
+}
