@@ -73,7 +73,7 @@ func (a *Agent) open(ctx context.Context, agents pb.AgentsClient, o *pb.Open) {
 		}
 		shared := &sharedStream{FrameStream: stream}
 		if err := a.serve(stream.Context(), o, shared); err != nil && stream.Context().Err() == nil {
-			f := &pb.Failure{Code: string(api.CodeOf(err)), Message: err.Error()}
+			f := pb.FailureOf(err)
 			if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Failure{Failure: f}}); err != nil {
 				a.log.Debug("failure not told", "id", o.Id, "err", err)
 			}

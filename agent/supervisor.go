@@ -395,6 +395,7 @@ func (s *supervisor) recordResult(a *api.Assignment, l Local, r actionResult) Lo
 		}
 		code := api.CodeOf(r.err)
 		l.Failures, l.Failed, l.FailedAt, l.Error, l.Code = l.Failures+1, r.act, now, r.err.Error(), code
+		l.Status.NoVolume = api.ReasonOf(r.err) == api.ReasonVolumeMissing
 		l.Fatal = code == api.CodeInvalid || code == api.CodeNotFound || code == api.CodeDenied
 		if r.act == ActStart && code == api.CodeUnavailable && a.Kind == api.KindService {
 			l.Container = false // nobody knows whether it runs; a copy gets a new one
@@ -402,7 +403,7 @@ func (s *supervisor) recordResult(a *api.Assignment, l Local, r actionResult) Lo
 		s.log.Warn("action failed", "process", s.id, "action", r.act.String(), "err", r.err)
 		return l
 	}
-	l.Failures, l.Error, l.Code = 0, "", ""
+	l.Failures, l.Error, l.Code, l.Status.NoVolume = 0, "", "", false
 	switch r.act {
 	case ActPull:
 		l.Image = true
@@ -510,6 +511,7 @@ func (s *supervisor) recordKill(a *api.Assignment, l Local, at time.Time) Local 
 	killed := fmt.Sprintf("%s, last at %s UTC: raise %s", api.PartKilled, at.UTC().Format(time.DateTime), memoryKey(a))
 	health := strings.TrimPrefix(strings.TrimPrefix(l.Status.Message, l.Status.Killed()), "; ")
 	l.Status.Message = strings.TrimSuffix(killed+"; "+health, "; ")
+	l.Status.Kills = max(1, l.Status.Kills+1) // it may overflow
 	s.observe.Note(s.id, killed)
 	return l
 }

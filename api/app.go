@@ -100,6 +100,8 @@ type Build struct {
 	Images map[ServiceName]Image `json:"images,omitempty"`
 	// Failure says why a failed build failed: the step and its last lines.
 	Failure string `json:"failure,omitempty"`
+	// Cancelled means that it has failed because somebody stopped it.
+	Cancelled bool `json:"cancelled,omitzero" since:"13"`
 	// Release is the release made from the build; empty until the build is complete. Deployment is its promotion, if
 	// one was requested with the build.
 	Release    ReleaseID    `json:"release,omitempty"`

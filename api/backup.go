@@ -30,6 +30,7 @@ type Backup struct {
 	Status   BackupStatus `json:"status"`
 	// Message says what went wrong.
 	Message string    `json:"message,omitempty"`
+	Reason  Reason    `json:"reason,omitzero" since:"13"`
 	Author  string    `json:"author,omitempty"`
 	Created time.Time `json:"created"`
 	Ended   time.Time `json:"ended,omitzero"`
@@ -52,6 +53,7 @@ type Backup struct {
 	// there and read back completely. StoreProblem says why it is not in the rack's bucket.
 	Elsewhere    string `json:"elsewhere,omitempty" since:"5"`
 	StoreProblem string `json:"store_problem,omitempty" since:"5"`
+	StoreReason  Reason `json:"store_reason,omitzero" since:"13"`
 	// Before is set if the backup has the data that a restore was about to replace. It names the backup to be restored.
 	Before BackupID `json:"before,omitzero" since:"12"`
 	// Set is set if it is a part of a backup of the whole app.

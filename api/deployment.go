@@ -54,6 +54,8 @@ type Deployment struct {
 	Canaries *CanarySteps `json:"canaries,omitempty" since:"6"`
 	// Rehearsal runs the hooks on copies of the databases first; nil for none.
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty" since:"12"`
+	// Waiting means that it starts nothing yet: another operation has data that it needs.
+	Waiting bool `json:"waiting,omitzero" since:"13"`
 	// BackingUp means that it starts nothing yet: it waits for backups of the volumes that another image is to get.
 	BackingUp bool `json:"backing_up,omitzero" since:"13"`
 	// Stranded means that the previous release did not start again on such volumes. Cause says how to restore them.

@@ -34,6 +34,9 @@ type Error struct {
 	Code    Code   `json:"code"`
 	Message string `json:"message"`
 	Err     error  `json:"-"` // the cause, for errors.Is; nil if there is none
+	// Reason is "" where Code says all. Object is set for ReasonNoSuchObject: its kind and name, such as "app/shop".
+	Reason Reason `json:"reason,omitzero" since:"13"`
+	Object string `json:"object,omitzero" since:"13"`
 }
 
 // Error returns the message.
@@ -63,9 +66,15 @@ func CodeOf(err error) Code {
 // enough.
 func NotFound(kind, name string, known []string) *Error {
 	if near := Nearest(name, known); near != "" {
-		return Errorf(CodeNotFound, "%s %q not found; did you mean %q?", kind, name, near)
+		return notFound(kind, name, fmt.Sprintf("; did you mean %q?", near))
 	}
-	return Errorf(CodeNotFound, "%s %q not found", kind, clip(name))
+	return notFound(kind, name, "")
+}
+
+func notFound(kind, name, advice string) *Error {
+	e := Errorf(CodeNotFound, "%s %q not found%s", kind, clip(name), advice)
+	e.Reason, e.Object = ReasonNoSuchObject, kind+"/"+clip(name)
+	return e
 }
 
 // shownMax is how much of a name an error shows, in bytes. No object has a longer name.
@@ -83,7 +92,7 @@ func NotFoundSee(kind, name string, known []string, list string) *Error {
 	if Nearest(name, known) != "" {
 		return NotFound(kind, name, known)
 	}
-	return Errorf(CodeNotFound, "%s %q not found; list what there is: %s", kind, clip(name), list)
+	return notFound(kind, name, "; list what there is: "+list)
 }
 
 // Nearest returns the element of known with the smallest edit distance to name, or "" if none is within a third of its

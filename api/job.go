@@ -96,7 +96,8 @@ type JobRequest struct {
 	Pool     PoolName      `json:"pool,omitempty"`
 	// After is a job of the app that must succeed first.
 	After JobID `json:"after,omitempty"`
-	// Key makes the request return the job that has this key, if the app has one.
+	// Key makes the request return the job that has this key, if the app has one. If that job was asked to do something
+	// else, the request is refused.
 	Key string `json:"key,omitempty"`
 }
 
@@ -133,9 +134,6 @@ const (
 	WaitData     WaitKind = "data" // that are being moved or restored
 )
 
-// TasksGiveWay is in the reason of a process that waits for room which tasks are about to leave.
-const TasksGiveWay = "tasks give way"
-
 // JobWait says why tasks wait. It is zero if none do.
 type JobWait struct {
 	Kind WaitKind `json:"kind,omitempty"`
@@ -147,11 +145,39 @@ type TaskFailure struct {
 	Task    int       `json:"task"`
 	Try     int       `json:"try"`
 	Process ProcessID `json:"process"`
+	Node    string    `json:"node,omitzero" since:"13"`
 	// Exit is nil without an exit code. Unknown means that the task was interrupted, and may have done its work.
 	Exit    *int     `json:"exit,omitempty"`
 	Unknown bool     `json:"unknown,omitempty"`
 	Message string   `json:"message"`
 	Lines   []string `json:"lines,omitempty"`
+}
+
+// TaskResult is how a try of a task has ended.
+type TaskResult string
+
+// The results of a try.
+const (
+	TaskRunning     TaskResult = "running"
+	TaskSucceeded   TaskResult = "succeeded"
+	TaskFailed      TaskResult = "failed"
+	TaskInterrupted TaskResult = "interrupted" // which uses up no try
+)
+
+// TaskTry is one try of a task.
+type TaskTry struct {
+	Task    int        `json:"task,omitzero" since:"13"`
+	Try     int        `json:"try,omitzero" since:"13"`
+	Process ProcessID  `json:"process,omitzero" since:"13"`
+	Node    string     `json:"node,omitzero" since:"13"`
+	Result  TaskResult `json:"result,omitzero" since:"13"`
+	Exit    int        `json:"exit,omitzero" since:"13"`
+	// Started is zero if it never did. PeakMemory is 0 if the node could not measure it.
+	Started    time.Time     `json:"started,omitzero" since:"13"`
+	Took       time.Duration `json:"took,omitzero" since:"13"`
+	PeakMemory Bytes         `json:"peak_memory,omitzero" since:"13"`
+	// Kills is as in ProcessStatus.
+	Kills int `json:"kills,omitzero" since:"13"`
 }
 
 // JobInfo describes a job.
@@ -187,6 +213,18 @@ type JobInfo struct {
 	FailedTasks    string        `json:"failed_tasks,omitempty"`
 	Failures       []TaskFailure `json:"failures,omitempty"` // the first 100
 	Estimate       JobEstimate   `json:"estimate,omitzero"`
+	// Tried has the tries that run, and the last that have ended; at least 100 of each. Longest and Largest are those of
+	// all tries with the most time and memory.
+	Tried   []TaskTry `json:"tried,omitempty"`
+	Longest TaskTry   `json:"longest,omitzero"`
+	Largest TaskTry   `json:"largest,omitzero"`
+	// Command is what the tasks run; "" for that of their image. Given names the variables that the caller has set.
+	Command string   `json:"command,omitempty"`
+	Given   []string `json:"given,omitempty"`
+	// Killed counts the tries that ran on after the kernel had killed a part of them for lack of memory.
+	Killed int `json:"killed,omitempty"`
+	// Existed is set in the answer to a request whose key an earlier one had.
+	Existed bool `json:"existed,omitempty"`
 }
 
 // JobEstimate is when a job will probably start and end. Note says why a time is missing, or what they rest on.

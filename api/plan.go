@@ -9,6 +9,10 @@ type Plan struct {
 	Stop   []Stop   `json:"stop,omitempty"`
 	// Waiting says for each examined service why copies are not placed; "" if all are.
 	Waiting map[ServiceKey]string `json:"-"`
+	// Reasons has the reason of those for which a decision depends on it.
+	Reasons map[ServiceKey]Reason `json:"-"`
+	// Evicted has the processes in Stop that make room for others.
+	Evicted map[ProcessID]bool `json:"-"`
 	// Pending says for each pending one-off or build why it found no node.
 	Pending map[ProcessID]string `json:"-"`
 	// Left lists services that were not examined, because the plan was already large enough.
@@ -57,4 +61,11 @@ type Assign struct {
 type Stop struct {
 	Process ProcessID `json:"process"`
 	Reason  string    `json:"reason"`
+}
+
+// Arrival is room that a node needs for the copies of a service, before the scheduler can place them.
+type Arrival struct {
+	Key  ServiceKey
+	Node NodeID
+	Ask  Amount
 }

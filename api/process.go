@@ -3,7 +3,6 @@ package api
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 )
 
@@ -188,6 +187,11 @@ func (p *Process) RunOf(t TimerName) bool {
 	return p.Kind == KindTimer && p.Run != nil && p.Run.Timer == t
 }
 
+// Helps reports whether the leader works in the process: it tries or loads a backup there, or rehearses a deployment.
+func (p *Process) Helps() bool {
+	return p.Run != nil && (p.Run.Backup != "" || p.Run.Restore != "" || p.Run.Rehearsal != nil)
+}
+
 // Key returns the key of the service that the process belongs to.
 func (p *Process) Key() ServiceKey { return ServiceKey{p.App, p.Service} }
 
@@ -251,6 +255,10 @@ type ProcessStatus struct {
 	ExitCode int `json:"exit_code,omitempty"`
 	// Signalled means that a task got the stop signal, so that its exit code says nothing about its work.
 	Signalled bool `json:"signalled,omitzero" since:"12"`
+	// NoVolume means that it did not start for ReasonVolumeMissing. Kills counts how often the kernel has killed a part of
+	// it for lack of memory, while it ran on.
+	NoVolume bool   `json:"no_volume,omitzero" since:"13"`
+	Kills    uint16 `json:"kills,omitzero" since:"13"`
 	// OOM means that the kernel killed the process because of its memory limit. PeakMemory is the most memory it used.
 	OOM        bool  `json:"oom,omitempty"`
 	PeakMemory Bytes `json:"peak_memory,omitempty"`
@@ -270,19 +278,6 @@ type ProcessStatus struct {
 	Finished time.Time `json:"finished,omitzero"`
 	// Images is set by a build process that succeeded.
 	Images map[ServiceName]Image `json:"images,omitempty"`
-}
-
-// PartKilled begins the message of a process that runs on after the kernel has killed a part of it, such as one backend
-// of Postgres.
-const PartKilled = "the kernel killed a part of it for lack of memory"
-
-// Killed returns the message of a process that runs on after such a kill; otherwise "".
-func (s *ProcessStatus) Killed() string {
-	if s.State != StateRunning || !strings.HasPrefix(s.Message, PartKilled) {
-		return ""
-	}
-	killed, _, _ := strings.Cut(s.Message, "; ") // the rest is about its health
-	return killed
 }
 
 // Texts is a list of strings that is usually empty and then takes only the space of a pointer: a rack keeps a million

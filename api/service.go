@@ -382,6 +382,8 @@ type Service struct {
 	Override *ScaleOverride `json:"override,omitempty"`
 	// Waiting says why wanted copies are not placed; empty if all are.
 	Waiting string `json:"waiting,omitempty"`
+	// Reason is that of Waiting, if a decision depends on it.
+	Reason Reason `json:"reason,omitzero" since:"13"`
 	// RestartAt is when a restart was last requested. Processes created before it are replaced.
 	RestartAt time.Time `json:"restart_at,omitzero"`
 	// Auto is the last count that autoscaling asked for; nil if it never did.

@@ -33,6 +33,7 @@ type Standby struct {
 	Failures int       `json:"failures,omitempty"`
 	// Problem says why it does not follow, or only slowly; "" if nothing is known.
 	Problem string `json:"problem,omitempty"`
+	Reason  Reason `json:"reason,omitzero" since:"13"`
 }
 
 // Counts reports whether it may have commits that no other standby has. A failover must hear from all of these.
@@ -58,6 +59,7 @@ type Replication struct {
 	Aborted time.Time `json:"aborted,omitzero"`
 	// Problem says why the primary does not take its settings; "" if it does.
 	Problem string `json:"problem,omitempty"`
+	Reason  Reason `json:"reason,omitzero" since:"13"`
 }
 
 // Switch is the replacement of a primary by a standby. Until it ends, no primary starts.
@@ -85,18 +87,15 @@ func (r *VolumeRecord) Standby(number int32) *Standby {
 // restored to an earlier state, and it may have the newest data.
 const ExitWasPrimary = 66
 
-// Servers that were restored to a time before a switch have the roles of a database wrong. The leader records that with
-// these two problems, which the rack recognises.
-const (
-	// ProblemForgotten is that of a primary, if a copy shows that another may have taken over.
-	ProblemForgotten = "the copies have newer roles, which the servers have forgotten"
-	// ProblemNewest is that of the standby that was the primary last.
-	ProblemNewest = "it has the data of the newest primary, which the servers have forgotten"
-)
+// Has reports whether the Problem of a standby has a reason.
+func (s *Standby) Has(r Reason) bool { return r.Explains(s.Reason, s.Problem) }
 
-// Newest returns the standby that has newer data than the generation in use, see ProblemNewest; nil for none.
+// Has reports whether the Problem of a primary has a reason.
+func (x *Replication) Has(r Reason) bool { return r.Explains(x.Reason, x.Problem) }
+
+// Newest returns the standby that has newer data than the generation in use, see ReasonNewestData; nil for none.
 func (r *VolumeRecord) Newest() *Standby {
-	if i := slices.IndexFunc(r.Standbys, func(s Standby) bool { return s.Problem == ProblemNewest }); i >= 0 {
+	if i := slices.IndexFunc(r.Standbys, func(s Standby) bool { return s.Has(ReasonNewestData) }); i >= 0 {
 		return &r.Standbys[i]
 	}
 	return nil

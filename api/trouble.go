@@ -21,6 +21,7 @@ const (
 	TroubleBuild       TroubleKind = "build"      // its object is the app
 	TroubleGit         TroubleKind = "git"        // its object is the app
 	TroubleDeployment  TroubleKind = "deployment" // its object is the app
+	TroubleOperation   TroubleKind = "operation"  // its object is the resource or the service
 	TroubleTimer       TroubleKind = "timer"
 	TroubleJob         TroubleKind = "job"   // its object is the name of the job
 	TroubleDrain       TroubleKind = "drain" // of log lines
@@ -47,6 +48,14 @@ const (
 	TroubleDegraded = "degraded" // some copies are missing
 )
 
+// The reasons of a service or database that has a trouble.
+const (
+	ReasonOutOfMemory Reason = "out_of_memory"
+	ReasonCrashed     Reason = "crashed"
+	ReasonUnhealthy   Reason = "unhealthy"
+	ReasonNotPlaced   Reason = "not_placed"
+)
+
 // Trouble is something that is wrong now.
 type Trouble struct {
 	// Key is the same as long as the object has a trouble, also if State changes: "service/shop/web". See TroubleKey.
@@ -58,6 +67,8 @@ type Trouble struct {
 	// State is one word: "down", "late", "failed". Summary says it in a few, without the app: "web is down".
 	State   string `json:"state"`
 	Summary string `json:"summary"`
+	// Reason is the cause as far as the rack knows it, such as "out_of_memory"; else Kind and State: "backup_late".
+	Reason Reason `json:"reason,omitempty"`
 	// Urgent means that something does not serve, or that data are at risk now.
 	Urgent bool `json:"urgent,omitempty"`
 	// Since is when it began. If the state does not record that, it is when the leader noticed it.

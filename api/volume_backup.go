@@ -14,6 +14,7 @@ type VolumeBackup struct {
 	Status BackupStatus `json:"status"`
 	// Message says what went wrong, or why it is not proved.
 	Message string    `json:"message,omitempty"`
+	Reason  Reason    `json:"reason,omitzero" since:"13"`
 	Author  string    `json:"author,omitempty"`
 	Created time.Time `json:"created"`
 	Ended   time.Time `json:"ended,omitzero"`
@@ -138,6 +139,8 @@ type VolumeMove struct {
 	Stopped time.Time `json:"stopped,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
 	Resumed time.Time `json:"resumed,omitzero"`
+	// Course is nil for a move that began before format 13.
+	Course *Course `json:"course,omitzero" since:"13"`
 }
 
 // Moving reports whether a move is in progress.
@@ -159,8 +162,8 @@ func (r *VolumeRecord) Paused() string {
 	return ""
 }
 
-// Returns reports whether copies may start on the node of the volumes although it is cordoned or drains: a move or a
-// restore has stopped them there, or may have.
+// Returns reports whether a move or a restore has stopped the copies on the node of the volumes, or may have. Before
+// format 13, only these copies may start there while the node is cordoned or drains.
 func (r *VolumeRecord) Returns() bool {
 	last := r.Restore
 	return r.Move != nil && r.Move.Status != MoveDone && r.Move.From == r.Current.Node ||

@@ -183,8 +183,8 @@ type Restore struct {
 	Message string     `json:"message,omitempty"`
 	Author  string     `json:"author,omitempty"`
 	Ended   time.Time  `json:"ended,omitzero"`
-	// Set is the backup of the whole app From that Backup is a part of; "" for none. Filled means that this part waits
-	// for the others.
+	// Set is the backup of the whole app From that Backup is a part of; "" for none. Filled means that the data are
+	// loaded, and wait for the other parts, or for those who use the present data.
 	Set    BackupID `json:"set,omitempty"`
 	From   AppName  `json:"from,omitempty"`
 	Filled bool     `json:"filled,omitempty"`
@@ -194,6 +194,8 @@ type Restore struct {
 	Point *Point `json:"point,omitempty"`
 	// Upgrade is set, and Backup is not, if the data come from the database itself.
 	Upgrade *ResourceUpgrade `json:"upgrade,omitempty"`
+	// Course is nil for a restore that began before format 13.
+	Course *Course `json:"course,omitzero" since:"13"`
 }
 
 // Source returns the words for what is restored.
@@ -204,8 +206,8 @@ func (r *Restore) Source() string {
 	return "backup " + string(r.Backup)
 }
 
-// startMax is how long a service may take to become ready on another generation before that counts as a failure.
-const startMax = 10 * time.Minute
+// StartMax is how long a service may take to become ready on another generation before that counts as a failure.
+const StartMax = 10 * time.Minute
 
 // AwaitRestore reports whether to go on waiting for the restore into a generation, or returns why it has failed. ready
 // means that the database accepts connections on the generation in use.
@@ -228,11 +230,11 @@ func (r *VolumeRecord) AwaitRestore(generation int32, ready bool, now time.Time)
 
 // AwaitStart reports whether to go on waiting until a service is ready on the generation that has come into use.
 func (r *VolumeRecord) AwaitStart(ready bool, waited time.Duration) (more bool, err error) {
-	if ready || waited < startMax {
+	if ready || waited < StartMax {
 		return !ready, nil
 	}
 	return false, Errorf(CodeConflict, "%s is not ready on generation %d after %s; see: slipway why %s -a %s%s",
-		r.Name(), r.Current.Number, startMax, r.Service, r.App, r.Undo())
+		r.Name(), r.Current.Number, StartMax, r.Service, r.App, r.Undo())
 }
 
 // VolumeStatus is a record with what follows from the rest of the state.
@@ -243,6 +245,8 @@ type VolumeStatus struct {
 	Loss  *Loss `json:"loss,omitempty"`
 	// Waiting says why the restore in progress has no node.
 	Waiting string `json:"waiting,omitempty"`
+	// WaitsFor is what the restore, upgrade or move in progress waits for; nil for nothing.
+	WaitsFor *Blocker `json:"waits_for,omitempty"`
 	// Idle means that no copy should run on the volumes now, so there is none to wait for.
 	Idle bool `json:"idle,omitempty"`
 	// Services are those that have the volumes, unless that is only the one that the record is named after.
@@ -284,7 +288,3 @@ type VolumeState struct {
 	// First is the directory of the first generation. It tells the app from others that had its name.
 	First string `json:"first,omitempty"`
 }
-
-// VolumeMissing is part of the message of a process that did not start because a volume with data is not on its node.
-// The servers recognise it.
-const VolumeMissing = "has had data, and is missing on this node"

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 	"strings"
@@ -63,6 +64,9 @@ func (l *loader) alert(m *Manifest, f tree.Field) api.Alert {
 		a.Query, a.Summary = strings.TrimSpace(query.Text), "alert "+f.Name+" fires"
 		if err := api.CheckMetricsQuery(a.Query); err != nil {
 			l.Problem(query, "alert %s: %s", name, err.Error())
+		} else if why := unbalanced(a.Query); why != "" {
+			l.Problem(query, "the query of alert %s cannot be read: %s", name, why).
+				Hint("try it with: slipway metrics --query")
 		}
 	}
 	if own := strings.TrimSpace(n.Get("summary").String("")); len(own) > alertSummaryMax || values.HasControl(own) {
@@ -116,4 +120,31 @@ func errorsQuery(service api.ServiceName, share float64) string {
 func latencyQuery(service api.ServiceName, limit time.Duration) string {
 	return fmt.Sprintf(`histogram_quantile(0.95, sum by (le) (rate(slipway_router_request_seconds_bucket{service=%q}[2m]))) > %g`,
 		service, limit.Seconds())
+}
+
+// unbalanced says which bracket or quote of a query has no partner; "" for none. Only the rack has a parser for PromQL.
+func unbalanced(query string) string {
+	var open []byte // the characters that must follow, the next one last
+	for i := 0; i < len(query); i++ {
+		c, next := query[i], byte(0)
+		if len(open) > 0 {
+			next = open[len(open)-1]
+		}
+		quoted := strings.IndexByte("\"'`\n", next) >= 0
+		switch kind := strings.IndexByte("([{\"'`#", c); {
+		case len(open) > 0 && c == next:
+			open = open[:len(open)-1]
+		case quoted && c == '\\' && (next == '"' || next == '\''):
+			i++
+		case quoted:
+		case kind >= 0:
+			open = append(open, ")]}\"'`\n"[kind])
+		case strings.IndexByte(")]}", c) >= 0:
+			return fmt.Sprintf("a %c closes nothing", c)
+		}
+	}
+	if open = bytes.TrimSuffix(open, []byte("\n")); len(open) > 0 {
+		return fmt.Sprintf("a %c is missing", open[len(open)-1])
+	}
+	return ""
 }

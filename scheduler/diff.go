@@ -148,7 +148,7 @@ func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *r
 	}
 	if keepsData(spec) {
 		q.volumeNode = volumeNode(s, d.svc.Key, spec)
-		q.returns = returns(s, spec.HomeIn(d.svc.Key.App), q.volumeNode)
+		q.returns = s.Returns(spec.HomeIn(d.svc.Key.App), q.volumeNode, api.KindService)
 	}
 	return q
 }

@@ -39,6 +39,7 @@ type reasons struct {
 	copies  int             // number that wait
 	nodes   map[refusal]int // nodes that refused, by reason
 	held    map[string]int  // copies that wait for something other than a node, by reason
+	reason  api.Reason      // of those that are held, if a decision depends on it
 	ask     api.Amount
 	largest api.Amount         // largest free amount of each resource on nodes with too little
 	prefix  string             // why only some nodes are considered
@@ -193,6 +194,12 @@ func (r *reasons) causes() string {
 		texts = append(texts, p.text)
 	}
 	return r.prefix + strings.Join(texts, "; ")
+}
+
+// restart holds copies for something that the rack itself is about to end.
+func (r *reasons) restart(copies int, why string) {
+	r.hold(copies, "%s", why)
+	r.reason = api.ReasonRestarts
 }
 
 // tooMany returns the reason for stopping surplus copies of a release.

@@ -35,7 +35,7 @@ func (r *run) numbered(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reas
 		}
 	}
 	if missing > 0 {
-		waiting.hold(missing, "the copy that has the volume has not ended yet")
+		waiting.restart(missing, "the copy that has the volume has not ended yet")
 	}
 }
 
@@ -44,7 +44,7 @@ func (r *run) number(
 	d *diff, spec *api.ServiceSpec, release api.ReleaseID, slot int, home api.NodeID, waiting *reasons,
 ) {
 	if why := paused(r.state, d.svc.Key, spec, slot); why != "" {
-		waiting.hold(1, "%s", why)
+		waiting.restart(1, why)
 		return
 	}
 	h := d.historyOf(release, slot)
@@ -53,7 +53,7 @@ func (r *run) number(
 		return
 	}
 	q := d.request(r.state, spec, release)
-	q.volumeNode, q.returns = home, returns(r.state, d.svc.Key, home)
+	q.volumeNode, q.returns = home, r.state.Returns(d.svc.Key, home, api.KindService)
 	nodes := newSearch(r.cluster, r.cluster.shapeOf(r.state, spec, q.ask), q)
 	defer nodes.done()
 	i, grant, ok := nodes.next(slot)

@@ -11,9 +11,6 @@ import (
 // preemptGap is how much higher the priority of a service must be to evict copies of another.
 const preemptGap = 10
 
-// MakesRoom is the start of the reason for an eviction.
-const MakesRoom = "makes room for"
-
 // exactMost is the most candidates on a node for which all sets are compared. With more, the cheapest are chosen
 // first, and those that turn out not to be needed are kept.
 const exactMost = 10
@@ -72,7 +69,7 @@ func (r *run) makeRoom(nodes *search, missing int, waiting *reasons) int {
 		}
 		e := ways[best]
 		for _, v := range e.victims {
-			r.stop(v, fmt.Sprintf("%s %s (priority %d)", MakesRoom, nodes.q.key, mine))
+			r.stop(v, fmt.Sprintf("makes room for %s (priority %d)", nodes.q.key, mine))
 			r.victims[v.ID] = true
 		}
 		r.promise(nodes, e.node, waiting)
@@ -109,6 +106,7 @@ func (r *run) promise(nodes *search, i int32, waiting *reasons) {
 	nodes.addCopies(i, 1)
 	if slices.ContainsFunc(r.ending(i), isTask) {
 		waiting.hold(1, "%s on node %s", api.TasksGiveWay, nodes.c.ids[i])
+		waiting.reason = api.ReasonTasksGiveWay
 		return
 	}
 	waiting.hold(1, "room is being made on node %s", nodes.c.ids[i])

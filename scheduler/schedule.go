@@ -38,6 +38,8 @@ type State interface {
 	RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord
 	// Sharers returns the services that keep their volumes in a home, see api.ServiceSpec.Home.
 	Sharers(home api.ServiceKey) []*api.ServiceSpec
+	// Returns reports whether a process may start on a node that is cordoned or drains, because its data are there.
+	Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool
 	// TeamOf returns the team of an app; nil for none.
 	TeamOf(app api.AppName) *api.Team
 	// BuildLacks says why the quota of its team keeps a build waiting, if planned others start too; "" if it does not.
@@ -50,6 +52,8 @@ type Input struct {
 	IDs *api.IDs
 	// Balancers returns the ports of nodes that balancers have; nil for none. Copies get no free host port among them.
 	Balancers func() []api.HostPort
+	// Arrivals is room that tasks have to leave, and to keep out of.
+	Arrivals []api.Arrival
 	// MovesMax limits how many copies a plan places and stops. After that, the remaining services are left for the next
 	// plan. 0 is no limit.
 	MovesMax int
@@ -81,6 +85,10 @@ func (c *Cluster) Schedule(
 	for _, p := range r.inTurns(pending) {
 		r.pending(p)
 	}
+	for _, a := range in.Arrivals {
+		r.arrive(a)
+	}
+	r.plan.Evicted = r.victims
 	return r.plan, r.wake
 }
 
@@ -153,6 +161,12 @@ func (r *run) service(svc *api.Service) {
 		}
 	}
 	r.plan.Waiting[svc.Key] = waiting.sentence()
+	if waiting.reason != "" {
+		if r.plan.Reasons == nil {
+			r.plan.Reasons = map[api.ServiceKey]api.Reason{}
+		}
+		r.plan.Reasons[svc.Key] = waiting.reason
+	}
 }
 
 // counted starts or stops copies until a release has the wanted number.
@@ -166,7 +180,7 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		return
 	}
 	if why := paused(r.state, d.svc.Key, spec, 1); why != "" {
-		waiting.hold(missing, "%s", why)
+		waiting.restart(missing, why)
 		return
 	}
 	var nodes *search
@@ -174,13 +188,13 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		h := d.historyOf(w.Release, slot)
 		switch at := retryAt(h); {
 		case spec.Resource != "" && switching(r.state, d.svc.Key):
-			waiting.hold(missing, "a standby takes over")
+			waiting.restart(missing, "a standby takes over")
 			missing = 0
 		case d.singleton && d.alive > 0:
-			waiting.hold(missing, "the previous copy of a singleton has not ended yet")
+			waiting.restart(missing, "the previous copy of a singleton has not ended yet")
 			missing = 0
 		case d.guarded && d.alive > 0:
-			waiting.hold(missing, "the copy that has the volume has not ended yet")
+			waiting.restart(missing, "the copy that has the volume has not ended yet")
 			missing = 0
 		case r.in.Now.Before(at):
 			r.holdBack(slot, at, h, waiting)
@@ -265,6 +279,7 @@ func (r *run) pending(p *api.Process) {
 		if keepsData(spec) {
 			q.volumeNode = r.lentNode(p.Key(), spec)
 			r.together(q)
+			q.returns = r.state.Returns(spec.HomeIn(p.App), q.volumeNode, p.Kind)
 		}
 	}
 	home := separate(r.state, p, q)
@@ -273,6 +288,9 @@ func (r *run) pending(p *api.Process) {
 	i, grant, ok := nodes.next(0)
 	if !ok {
 		i, grant, ok = nodes.nextBesideData(home)
+	}
+	if !ok && home != "" && q.returns {
+		i, grant, ok = nodes.nextOn(home, 0)
 	}
 	if !ok {
 		why := nodes.why().causes()

@@ -285,7 +285,7 @@ func (s *search) sooner(a, b int32) bool {
 // next returns the best node for one more copy and reserves its resources. It returns false if no node can take it.
 func (s *search) next(salt int) (int32, *api.Grant, bool) {
 	if s.q.volumeNode != "" {
-		return s.nextOnVolumeNode(salt)
+		return s.nextOn(s.q.volumeNode, salt)
 	}
 	b, best, ok := s.choose()
 	if !ok {
@@ -334,9 +334,9 @@ func (s *search) reconsider(i int32) {
 	s.sh.reasons = nil
 }
 
-// nextOnVolumeNode returns the node that has the data.
-func (s *search) nextOnVolumeNode(salt int) (int32, *api.Grant, bool) {
-	i, ok := s.c.index[s.q.volumeNode]
+// nextOn returns the node that has the data, if it can take the process.
+func (s *search) nextOn(node api.NodeID, salt int) (int32, *api.Grant, bool) {
+	i, ok := s.c.index[node]
 	if !ok || !s.sh.suitsButForDisk(i) && (!s.q.returns || !s.suitsButForDrain(i)) ||
 		s.hosts && s.c.marks[i].own > 0 || s.isBarred(i) {
 		return 0, nil, false

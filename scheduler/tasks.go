@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -24,6 +25,9 @@ type Work struct {
 	// Limits are those of its queue and its team. Barred is why a node takes no task of it; it may be nil.
 	Limits []Limit
 	Barred func(api.NodeID) string
+	// Retries is how many of the next tasks have failed before, on the nodes in Failed. They prefer others.
+	Retries int
+	Failed  []api.NodeID
 	// Placed is told of each task that gets a node; it may be nil.
 	Placed func(api.NodeID)
 
@@ -176,7 +180,11 @@ func (r *taskRun) place(w *Work, share float64) bool {
 		}
 		return false
 	}
-	if w.Wait = r.full[key]; w.Wait.Kind == "" {
+	w.Wait = r.full[key]
+	if w.Wait.Kind == "" {
+		most -= r.retry(w, q, key, most)
+	}
+	if w.Wait.Kind == "" && most > 0 {
 		r.fill(w, q, key, most, share)
 	}
 	if starves && len(w.On) == 0 && w.Wait.Kind == api.WaitRoom && !r.kept[key] {
@@ -184,6 +192,28 @@ func (r *taskRun) place(w *Work, share float64) bool {
 		r.keepRoom(key)
 	}
 	return w.Wait.Kind == "" && len(w.On) < w.Ready
+}
+
+// retry places the tasks that have failed before, as far as other nodes take them. It returns how many that are.
+func (r *taskRun) retry(w *Work, q *request, key fullKey, most int) int {
+	before := len(w.On)
+	most = min(most, w.Retries-before)
+	if most <= 0 || q.volumeNode != "" {
+		return 0
+	}
+	elsewhere := *q
+	elsewhere.barred = func(node api.NodeID) string {
+		if slices.Contains(w.Failed, node) {
+			return "where the last try has failed"
+		}
+		if q.barred == nil {
+			return ""
+		}
+		return q.barred(node)
+	}
+	r.fill(w, &elsewhere, key, most, math.Inf(1))
+	q.volumeNode, w.Wait = elsewhere.volumeNode, api.JobWait{}
+	return len(w.On) - before
 }
 
 // fill places at most some tasks. If a task finds no node, it says why in the job.

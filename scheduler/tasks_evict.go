@@ -48,3 +48,31 @@ func (r *run) displace(nodes *search) string {
 	}
 	return waiting.causes()
 }
+
+// arrive makes tasks give way until a node has the room for copies whose data are on their way, and keeps the room. If
+// the node is too small even without them, none stops.
+func (r *run) arrive(a api.Arrival) {
+	i, known := r.cluster.index[a.Node]
+	if !known || r.cluster.table[i].status != ready {
+		return
+	}
+	r.promised[i] = true
+	fits := func(gone []*api.Process) bool {
+		row := &r.cluster.table[i]
+		free, addresses := row.free, int(row.addresses)
+		for _, p := range slices.Concat(r.ending(i), gone) {
+			free, addresses = free.Add(p.Ask), addresses+p.Kind.Addresses()
+		}
+		return a.Ask.Fits(free) && addresses > 0
+	}
+	tasks, priority := r.evictable(i, oneOffPriority+1, a.Key)
+	tasks = slices.DeleteFunc(tasks, func(p *api.Process) bool { return !isTask(p) })
+	if !fits(tasks) {
+		return
+	}
+	for _, p := range greedy(i, tasks, priority, fits).victims {
+		r.stop(p, "makes room for "+a.Key.String())
+		r.victims[p.ID] = true
+	}
+	r.cluster.take(i, &shape{ask: a.Ask, addresses: 1}, nil)
+}

@@ -70,12 +70,6 @@ func paused(s State, k api.ServiceKey, spec *api.ServiceSpec, slot int) string {
 	return ""
 }
 
-// returns reports whether copies may start on the node of their volumes although it is cordoned or drains.
-func returns(s State, k api.ServiceKey, node api.NodeID) bool {
-	return node != "" && slices.ContainsFunc(s.RecordedVolumes(k),
-		func(r *api.VolumeRecord) bool { return r.Current.Node == node && r.Returns() })
-}
-
 // suitsButForDrain reports whether a node that is cordoned or drains could take a copy otherwise.
 func (s *search) suitsButForDrain(i int32) bool {
 	m := &s.c.table[i]

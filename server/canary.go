@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/server/steps/canary"
+	"slipway/server/term"
 )
 
 // canaryAnswers are the newest answers to the queries of each canary. The map itself never changes.
@@ -17,15 +18,8 @@ type canaryAnswers = atomic.Pointer[map[api.CanaryID][]api.CanaryAnswer]
 // that a slow query delays no decision.
 func (s *Server) askCanaries(ctx context.Context) error {
 	defer s.answers.Store(nil)
-	tick := time.NewTicker(canary.AskEvery)
-	defer tick.Stop()
 	var last map[api.CanaryID][]api.CanaryAnswer
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for range term.Ticks(ctx, canary.AskEvery) {
 		next := map[api.CanaryID][]api.CanaryAnswer{}
 		var asked sync.WaitGroup
 		for _, q := range canary.Questions(s.store.View()) {
@@ -43,6 +37,7 @@ func (s *Server) askCanaries(ctx context.Context) error {
 		s.answers.Store(&next)
 		last = next
 	}
+	return nil
 }
 
 // canaries returns what routers have counted of each canary, with the answers to its queries.

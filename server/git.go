@@ -18,9 +18,7 @@ func (s *Server) newGit(secrets *control.Secrets) *git.Runner {
 	return git.New(git.Config{
 		Store: s.store, Secrets: secrets, Rack: s.control, Read: s.cfg.ReadUpload, Dir: filepath.Join(s.cfg.Dir, "git"),
 		Console: s.consoleURL, Dial: s.cfg.DialGit, Fetch: s.cfg.FetchCommit, Rand: randomSeed, Log: s.cfg.Log,
-		As: func(ctx context.Context, actor string, app api.AppName) context.Context {
-			return auth.WithIdentity(ctx, auth.Identity{Name: actor, Role: auth.RoleDeployer, Apps: []api.AppName{app}})
-		},
+		As: actAs,
 	})
 }
 
@@ -44,4 +42,9 @@ func (m machines) HintGit(_ context.Context, r *pb.GitHint) (*pb.Empty, error) {
 	}
 	m.server.git.Hint(r.GetHost(), r.GetRepository())
 	return &pb.Empty{}, nil
+}
+
+// actAs returns a context in which the rack acts for somebody, as a deployer of one app.
+func actAs(ctx context.Context, actor string, app api.AppName) context.Context {
+	return auth.WithIdentity(ctx, auth.Identity{Name: actor, Role: auth.RoleDeployer, Apps: []api.AppName{app}})
 }

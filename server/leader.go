@@ -9,12 +9,14 @@ import (
 	"slipway/server/capacity/autoscale"
 	"slipway/server/cloud/aws"
 	"slipway/server/control"
+	"slipway/server/data/helper"
 	"slipway/server/data/passwords"
 	"slipway/server/data/rehearsals"
 	"slipway/server/data/standbys"
 	"slipway/server/data/volumes"
 	"slipway/server/edge/certificates"
 	"slipway/server/edge/dnsrecords"
+	"slipway/server/term"
 )
 
 const (
@@ -35,9 +37,9 @@ func (s *Server) lead(ctx context.Context) error {
 			}
 			continue
 		}
-		term, lost := context.WithCancel(ctx)
+		leading, lost := context.WithCancel(ctx)
 		ended := make(chan error, 1)
-		go func() { ended <- s.term(term) }()
+		go func() { ended <- s.term(leading) }()
 		select {
 		case <-ctx.Done():
 			lost()
@@ -51,10 +53,8 @@ func (s *Server) lead(ctx context.Context) error {
 			// The term may fail before Raft reports that leadership is lost.
 			s.cfg.Log.Warn("leader loop ended", "err", err)
 			leads = s.store.IsLeader()
-			select {
-			case <-ctx.Done():
+			if !term.Sleep(ctx, leadAgain) {
 				return nil
-			case <-time.After(leadAgain):
 			}
 		}
 	}
@@ -76,64 +76,64 @@ func (s *Server) term(ctx context.Context) error {
 	if err := s.removeLostServers(ctx); err != nil {
 		return err
 	}
+	if err := (helper.Leader{Store: s.store, Now: time.Now}).StopAll(ctx); err != nil {
+		return err
+	}
 	s.cfg.Log.Info("leading")
 	defer s.dispatch.Lead()()
-	l := &loop{
-		store: s.store, heartbeats: s.dispatch.Heartbeats, unanswered: s.dispatch.Unanswered, doubts: s.dispatch.Doubts(),
-		canaries: s.canaries, now: time.Now, seed: randomSeed, settle: s.cfg.settle, log: s.cfg.Log,
-		releases: s.cfg.Releases,
-		proposed: s.metrics.proposed, passed: s.metrics.passed, processed: s.recordProcessed, advanced: s.advanced,
+	loops := s.loops()
+	if !s.isDrill() {
+		loops = append(loops, s.outwardLoops()...)
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return l.run(ctx) })
-	group.Go(func() error {
-		return standbys.Run(ctx, standbys.Config{
-			Store: s.store, Agents: tunnels{s}, Secrets: control.NewSecrets(s.keyring), Rand: randomSeed, Log: s.cfg.Log,
-		})
-	})
-	group.Go(func() error { return s.control.RunFinisher(ctx) })
-	group.Go(func() error { return s.control.RunProposals(ctx) })
-	group.Go(func() error { return s.control.EndSessions(ctx) })
-	group.Go(func() error { return s.control.WatchTroubles(ctx) })
-	group.Go(func() error { return s.backups.Run(ctx) })
-	group.Go(func() error {
-		return rehearsals.Run(ctx, rehearsals.Config{Store: s.store, Agents: tunnels{s},
-			Secrets: control.NewSecrets(s.keyring), Rand: randomSeed, Now: time.Now, Log: s.cfg.Log})
-	})
-	if !s.cfg.NoArchives {
-		group.Go(func() error { return s.archives.Run(ctx) })
+	for _, run := range loops {
+		group.Go(func() error { return run(ctx) })
 	}
-	group.Go(func() error {
-		return volumes.Run(ctx, volumes.Config{Store: s.store, Agents: tunnels{s}, Vault: s.vault, Rand: randomSeed,
-			Now: time.Now, Log: s.cfg.Log})
-	})
-	group.Go(func() error { return s.keeper.Run(ctx) })
-	group.Go(func() error {
-		return passwords.Run(ctx, passwords.Config{
-			Store: s.store, Agents: tunnels{s}, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log,
-		})
-	})
-	group.Go(func() error {
-		return certificates.RotateTickets(ctx,
-			certificates.TicketConfig{Store: s.store, Secrets: control.NewSecrets(s.keyring), Now: time.Now, Log: s.cfg.Log})
-	})
-	group.Go(func() error {
-		return autoscale.Run(ctx, autoscale.Config{Store: s.store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,
-			Traffic: s.dispatch.Traffic, Held: s.dispatch.Held(), Value: s.control.MetricValue, Now: time.Now, Log: s.cfg.Log})
-	})
-	group.Go(func() error { return s.askCanaries(ctx) })
-	if !s.isDrill() {
-		group.Go(func() error { return certificates.Run(ctx, s.certificates()) })
-		group.Go(func() error { return dnsrecords.Run(ctx, s.dnsRecords()) })
-		group.Go(func() error { return s.git.Run(ctx) })
-		group.Go(func() error { return s.alerts.Run(ctx) })
-		group.Go(func() error { return s.control.RenewLogins(ctx) }) // a drill would use up the refresh tokens
-		group.Go(func() error { return s.provider.Run(ctx) })
-		group.Go(func() error { return aws.Run(ctx, s.aws()) })
-		group.Go(func() error { return s.targets.Run(ctx) })
-	}
-	group.Go(func() error { return s.keepMembers(ctx) })
 	return group.Wait()
+}
+
+// leaderLoop runs until its term ends. An error ends the term.
+type leaderLoop = func(context.Context) error
+
+// with returns the loop of a function that needs a configuration.
+func with[C any](run func(context.Context, C) error, cfg C) leaderLoop {
+	return func(ctx context.Context) error { return run(ctx, cfg) }
+}
+
+// loops returns what the leader does within the rack. The first takes all decisions that need nothing but the state.
+// The others wait for something slow, so they must not hold it up.
+func (s *Server) loops() []leaderLoop {
+	store, agents, secrets, log := s.store, tunnels{s}, control.NewSecrets(s.keyring), s.cfg.Log
+	main := &loop{
+		store: store, heartbeats: s.dispatch.Heartbeats, unanswered: s.dispatch.Unanswered, doubts: s.dispatch.Doubts(),
+		canaries: s.canaries, now: time.Now, seed: randomSeed, settle: s.cfg.settle, log: log, releases: s.cfg.Releases,
+		proposed: s.metrics.proposed, passed: s.metrics.passed, processed: s.recordProcessed, advanced: s.advanced,
+	}
+	all := []leaderLoop{
+		main.run, s.control.Lead, s.backups.Run, s.keeper.Run, s.askCanaries, s.keepMembers,
+		with(standbys.Run, standbys.Config{Store: store, Agents: agents, Secrets: secrets, Rand: randomSeed, Log: log}),
+		with(rehearsals.Run,
+			rehearsals.Config{Store: store, Agents: agents, Secrets: secrets, Rand: randomSeed, Now: time.Now, Log: log}),
+		with(volumes.Run,
+			volumes.Config{Store: store, Agents: agents, Vault: s.vault, Rand: randomSeed, Now: time.Now, Log: log}),
+		with(passwords.Run, passwords.Config{Store: store, Agents: agents, Secrets: secrets, Now: time.Now, Log: log}),
+		with(certificates.RotateTickets, certificates.TicketConfig{Store: store, Secrets: secrets, Now: time.Now, Log: log}),
+		with(autoscale.Run, autoscale.Config{Store: store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,
+			Traffic: s.dispatch.Traffic, Held: s.dispatch.Held(), Value: s.control.MetricValue, Now: time.Now, Log: log}),
+	}
+	if !s.cfg.NoArchives {
+		all = append(all, s.archives.Run)
+	}
+	return all
+}
+
+// outwardLoops returns what the leader does at CAs, providers and other services. A drill must not: it would act in the
+// place of the real rack, and use up its refresh tokens.
+func (s *Server) outwardLoops() []leaderLoop {
+	return []leaderLoop{
+		with(certificates.Run, s.certificates()), with(dnsrecords.Run, s.dnsRecords()), with(aws.Run, s.aws()),
+		s.git.Run, s.alerts.Run, s.control.RenewLogins, s.provider.Run, s.targets.Run,
+	}
 }
 
 // recordProcessed records the index of the state that the loop has processed.
@@ -147,16 +147,10 @@ func (s *Server) advanced() { s.advancedAt.Store(time.Now().UnixNano()) }
 
 // collect periodically deletes images and sources that are no longer needed.
 func (s *Server) collect(ctx context.Context) error {
-	tick := time.NewTicker(collectEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			s.collectOnce(ctx)
-		}
+	for range term.Ticks(ctx, collectEvery) {
+		s.collectOnce(ctx)
 	}
+	return nil
 }
 
 func (s *Server) collectOnce(ctx context.Context) {

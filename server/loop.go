@@ -19,6 +19,7 @@ import (
 	"slipway/server/steps/edge"
 	"slipway/server/steps/ingress"
 	"slipway/server/steps/liveness"
+	"slipway/server/steps/operations"
 	"slipway/server/steps/reap"
 	"slipway/server/steps/rollout"
 	"slipway/server/steps/rotation"
@@ -32,7 +33,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 // one step decides. The check for silent nodes comes before them.
 func (d *Decider) allSteps() []step {
 	return []step{d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
-		backups.Step, backups.Volumes,
+		backups.Step, backups.Volumes, operations.Step,
 		ingress.Step, edge.Float, d.schedule, d.runJobs,
 		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }

@@ -68,8 +68,7 @@ func peerHandler(answer PeerAnswer, allowed func(*http.Request) error) http.Hand
 		}
 		to := &peerSender{r.Context(), w, http.NewResponseController(w)}
 		if err := answer(r.Context(), open, to); err != nil && r.Context().Err() == nil {
-			_ = to.Send(&pb.Frame{Kind: &pb.Frame_Failure{Failure: &pb.Failure{Code: string(api.CodeOf(err)),
-				Message: err.Error()}}})
+			_ = to.Send(&pb.Frame{Kind: &pb.Frame_Failure{Failure: pb.FailureOf(err)}})
 		}
 	})
 }

@@ -46,16 +46,16 @@ func (d *Decider) schedule(v *state.View, ch state.Changes, in steps.Input) (cmd
 	if len(keys)+len(pending) == 0 && !jobs.Any(v) {
 		return nil, time.Time{}
 	}
-	plan, wake := d.cluster.Schedule(v, keys, pending, scheduler.Input{
-		Now: in.Now, IDs: in.IDs, MovesMax: cmp.Or(d.most, moveMax),
-		Balancers: sync.OnceValue(func() []api.HostPort { return ingress.Ports(v) }),
-	})
+	plan, wake := d.plan(v, keys, pending, in)
 	d.left = plan.Left
 	waiting := map[api.ServiceKey]string{}
 	for k, sentence := range plan.Waiting {
 		if s, ok := v.Service(k); ok && s.Waiting != sentence {
 			waiting[k] = sentence
 		}
+	}
+	if v.Format() < state.FormatOperations {
+		plan.Reasons = nil
 	}
 	for id, sentence := range plan.Pending {
 		if p, ok := v.Process(id); ok && p.Waiting == sentence {
@@ -71,12 +71,36 @@ func (d *Decider) schedule(v *state.View, ch state.Changes, in steps.Input) (cmd
 	}
 	if len(plan.Stop)+len(plan.Assign)+len(waiting)+len(plan.Pending) > 0 {
 		cmds = append(cmds, state.ApplyPlan{Index: v.Index(), Stop: plan.Stop, Assign: plan.Assign,
-			Waiting: waiting, Pending: plan.Pending})
+			Waiting: waiting, Reasons: plan.Reasons, Pending: plan.Pending})
 	}
 	for _, part := range portions(plan.Place) {
 		cmds = append(cmds, state.ApplyPlan{Index: v.Index(), Place: part})
 	}
 	return cmds, wake
+}
+
+// plan asks the scheduler. It does not get the processes that wait for an operation on their data.
+func (d *Decider) plan(
+	v *state.View, keys []api.ServiceKey, pending []*api.Process, in steps.Input,
+) (api.Plan, time.Time) {
+	held := map[api.ProcessID]string{}
+	pending = slices.DeleteFunc(pending, func(p *api.Process) bool {
+		b := v.HeldProcess(p)
+		if b != nil {
+			held[p.ID] = b.Text
+		}
+		return b != nil
+	})
+	asked := scheduler.Input{
+		Now: in.Now, IDs: in.IDs, MovesMax: cmp.Or(d.most, moveMax),
+		Balancers: sync.OnceValue(func() []api.HostPort { return ingress.Ports(v) }),
+	}
+	if jobs.Any(v) {
+		asked.Arrivals = v.Arrivals()
+	}
+	plan, wake := d.cluster.Schedule(v, keys, pending, asked)
+	maps.Copy(plan.Pending, held)
+	return plan, wake
 }
 
 // runJobs is the step for jobs. It follows schedule, so that tasks get the room that is left. It keeps its next wake-up

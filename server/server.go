@@ -257,7 +257,7 @@ func (s *Server) openServices() (err error) {
 	s.provider = s.newProvider(secrets)
 	s.control = control.New(control.Config{
 		Store: s.store, Keyring: s.keyring, Objects: sourceFiles{s.sources, s}, Agents: tunnels{s},
-		Callers: callers{}, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
+		Callers: callers{}, As: actAs, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
 		Version: s.cfg.Version, AllowPrivileged: s.cfg.AllowPrivileged, Servers: s.store.Servers, Members: s,
 		SpreadImage: s.spreadImage, CopyImage: images{s.registry}.copy, Backup: s.Backup,
 		ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,

@@ -40,7 +40,7 @@ func (c *Engine) expect(a *api.Assignment) error {
 		case err != nil && !absent:
 		case used && (absent || empty && a.Spec.Resource != "" && !exists(dir+unusedSuffix)):
 			return api.Errorf(api.CodeNotFound, "volume %s %s, in %s%s; see: slipway volumes -a %s", v.Name, api.VolumeMissing,
-				dir, alsoThere(c.otherGenerations(a, v)), a.App)
+				dir, alsoThere(c.otherGenerations(a, v)), a.App).Because(api.ReasonVolumeMissing)
 		case !used && a.Spec.Resource != "":
 			err = beginDatabase(dir, absent || empty)
 		default:

@@ -66,7 +66,7 @@ func Serve(ctx context.Context, engine Engine, open *pb.Open, stream Stream) err
 		}
 		return c.exit(0)
 	}
-	return api.Errorf(api.CodeInvalid, "session kind %q is not known to this agent", open.Kind)
+	return api.Errorf(api.CodeInvalid, "session kind %q is not known to this agent", open.Kind).Because(api.ReasonTooOld)
 }
 
 // files serves a session about the files of a process.

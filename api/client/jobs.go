@@ -32,16 +32,20 @@ const progressEvery = 500 * time.Millisecond
 func (c *Client) WaitJob(
 	ctx context.Context, app api.AppName, id api.JobID, see func(api.JobInfo),
 ) (api.JobInfo, error) {
-	for {
-		j, err := one[api.JobInfo](c.rpc.GetJob(ctx,
+	var j api.JobInfo
+	err := Wait{}.Until(ctx, func() (done bool, err error) {
+		j, err = one[api.JobInfo](c.rpc.GetJob(ctx,
 			&pb.GetJobRequest{App: string(app), Id: string(id), WaitMs: progressEvery.Milliseconds()}))
 		if err != nil || j.Status.Ended() {
-			return j, err
+			return err == nil, err
 		}
-		if id = j.ID; see != nil {
+		id = j.ID
+		if see != nil {
 			see(j)
 		}
-	}
+		return false, nil
+	})
+	return j, err
 }
 
 // CancelJob stops a job. It ends when its processes have.

@@ -98,21 +98,15 @@ type mover struct {
 
 // take takes a step, and waits until settled returns true.
 func (m *mover) take(ctx context.Context, step managed.MoveStep, settled func(*managed.Move) (bool, error)) error {
-	for ; ; step = "" {
+	return Wait{Every: moveEvery}.Until(ctx, func() (bool, error) {
 		now, err := m.c.move(ctx, m.app, m.name, m.to, step)
 		if err != nil {
-			return err
+			return step != "", err // nobody knows whether it was taken
 		}
-		m.now, m.kept = now, cmp.Or(now.Kept, m.kept)
-		if done, err := settled(&now); done || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(moveEvery):
-		}
-	}
+		m.now, m.kept, step = now, cmp.Or(now.Kept, m.kept), ""
+		done, err := settled(&now)
+		return done || err != nil, err
+	})
 }
 
 // create waits until there is a new database.

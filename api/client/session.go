@@ -209,7 +209,7 @@ func eachLines(stream frames, see func([]api.LogLine) error) error {
 }
 
 func failure(f *pb.Frame) error {
-	return &api.Error{Code: api.Code(f.GetFailure().GetCode()), Message: f.GetFailure().GetMessage()}
+	return f.GetFailure().Err()
 }
 
 type sessionStream = grpc.BidiStreamingClient[pb.Frame, pb.Frame]

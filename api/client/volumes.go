@@ -139,3 +139,11 @@ func (c *Client) RestoreVolume(ctx context.Context, app api.AppName, r VolumeRes
 		RequestId: requestID(),
 	}))
 }
+
+// PruneVolume deletes an older generation now, instead of after a day; 0 deletes all of them.
+func (c *Client) PruneVolume(
+	ctx context.Context, app api.AppName, id api.VolumeID, generation int32,
+) (api.VolumeRecord, error) {
+	return one[api.VolumeRecord](c.rpc.PruneVolume(ctx,
+		&pb.VolumeRequest{App: string(app), Volume: string(id), Generation: generation, RequestId: requestID()}))
+}

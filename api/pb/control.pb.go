@@ -2427,6 +2427,7 @@ type CloneAppRequest struct {
 	Expires       int64                  `protobuf:"varint,3,opt,name=expires,proto3" json:"expires,omitempty"` // as in ExpireAppRequest
 	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Confined      bool                   `protobuf:"varint,5,opt,name=confined,proto3" json:"confined,omitempty"` // it may call no other app
+	Data          bool                   `protobuf:"varint,6,opt,name=data,proto3" json:"data,omitempty"`         // only for BeginClone: it gets the data of the origin
 	Team          string                 `protobuf:"bytes,16,opt,name=team,proto3" json:"team,omitempty"`         // "" is that of the origin
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2497,9 +2498,185 @@ func (x *CloneAppRequest) GetConfined() bool {
 	return false
 }
 
+func (x *CloneAppRequest) GetData() bool {
+	if x != nil {
+		return x.Data
+	}
+	return false
+}
+
 func (x *CloneAppRequest) GetTeam() string {
 	if x != nil {
 		return x.Team
+	}
+	return ""
+}
+
+// BeginRestoreRequest asks for a restore of a database, of volumes, or of all data of an app.
+type BeginRestoreRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Backup        string                 `protobuf:"bytes,2,opt,name=backup,proto3" json:"backup,omitempty"`
+	Resource      string                 `protobuf:"bytes,3,opt,name=resource,proto3" json:"resource,omitempty"` // the database that is to have the backup
+	Volume        string                 `protobuf:"bytes,4,opt,name=volume,proto3" json:"volume,omitempty"`     // or the record of the volumes that it is of; with neither, it is one of the whole app
+	From          string                 `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`         // these two are as in RestoreVolumeRequest
+	Path          string                 `protobuf:"bytes,6,opt,name=path,proto3" json:"path,omitempty"`
+	Save          bool                   `protobuf:"varint,7,opt,name=save,proto3" json:"save,omitempty"` // back up first what it replaces
+	RequestId     string                 `protobuf:"bytes,8,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginRestoreRequest) Reset() {
+	*x = BeginRestoreRequest{}
+	mi := &file_control_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginRestoreRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginRestoreRequest) ProtoMessage() {}
+
+func (x *BeginRestoreRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginRestoreRequest.ProtoReflect.Descriptor instead.
+func (*BeginRestoreRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *BeginRestoreRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetBackup() string {
+	if x != nil {
+		return x.Backup
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetVolume() string {
+	if x != nil {
+		return x.Volume
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetSave() bool {
+	if x != nil {
+		return x.Save
+	}
+	return false
+}
+
+func (x *BeginRestoreRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type OperationRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	All           bool                   `protobuf:"varint,3,opt,name=all,proto3" json:"all,omitempty"` // a list also has those that have ended within a day
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OperationRequest) Reset() {
+	*x = OperationRequest{}
+	mi := &file_control_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OperationRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OperationRequest) ProtoMessage() {}
+
+func (x *OperationRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OperationRequest.ProtoReflect.Descriptor instead.
+func (*OperationRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *OperationRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *OperationRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *OperationRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *OperationRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
 	}
 	return ""
 }
@@ -2518,7 +2695,7 @@ type CloseNetworkRequest struct {
 
 func (x *CloseNetworkRequest) Reset() {
 	*x = CloseNetworkRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2707,7 @@ func (x *CloseNetworkRequest) String() string {
 func (*CloseNetworkRequest) ProtoMessage() {}
 
 func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2720,7 @@ func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseNetworkRequest.ProtoReflect.Descriptor instead.
 func (*CloseNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CloseNetworkRequest) GetApp() string {
@@ -2592,7 +2769,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2781,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2794,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -2655,7 +2832,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2667,7 +2844,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2680,7 +2857,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -2729,7 +2906,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2741,7 +2918,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +2931,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -2789,7 +2966,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +2978,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +2991,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -2848,7 +3025,7 @@ type SourcePiece struct {
 
 func (x *SourcePiece) Reset() {
 	*x = SourcePiece{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +3037,7 @@ func (x *SourcePiece) String() string {
 func (*SourcePiece) ProtoMessage() {}
 
 func (x *SourcePiece) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +3050,7 @@ func (x *SourcePiece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcePiece.ProtoReflect.Descriptor instead.
 func (*SourcePiece) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SourcePiece) GetSha256() []byte {
@@ -2903,7 +3080,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2915,7 +3092,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2928,7 +3105,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -2976,7 +3153,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3165,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3178,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -3035,7 +3212,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3047,7 +3224,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3060,7 +3237,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -3135,7 +3312,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3147,7 +3324,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3160,7 +3337,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -3181,7 +3358,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3193,7 +3370,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3206,7 +3383,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -3241,7 +3418,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3253,7 +3430,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3266,7 +3443,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -3302,7 +3479,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3314,7 +3491,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3327,7 +3504,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -3368,7 +3545,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3380,7 +3557,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3393,7 +3570,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -3431,7 +3608,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3443,7 +3620,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3456,7 +3633,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -3526,7 +3703,7 @@ type SetPipelineRequest struct {
 
 func (x *SetPipelineRequest) Reset() {
 	*x = SetPipelineRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3538,7 +3715,7 @@ func (x *SetPipelineRequest) String() string {
 func (*SetPipelineRequest) ProtoMessage() {}
 
 func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +3728,7 @@ func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*SetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SetPipelineRequest) GetApp() string {
@@ -3587,7 +3764,7 @@ type FreezeAppRequest struct {
 
 func (x *FreezeAppRequest) Reset() {
 	*x = FreezeAppRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3776,7 @@ func (x *FreezeAppRequest) String() string {
 func (*FreezeAppRequest) ProtoMessage() {}
 
 func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3789,7 @@ func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAppRequest.ProtoReflect.Descriptor instead.
 func (*FreezeAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *FreezeAppRequest) GetApp() string {
@@ -3654,7 +3831,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3666,7 +3843,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3679,7 +3856,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ProposeRequest) GetApp() string {
@@ -3714,7 +3891,7 @@ type GetProposalRequest struct {
 
 func (x *GetProposalRequest) Reset() {
 	*x = GetProposalRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3726,7 +3903,7 @@ func (x *GetProposalRequest) String() string {
 func (*GetProposalRequest) ProtoMessage() {}
 
 func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3739,7 +3916,7 @@ func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProposalRequest.ProtoReflect.Descriptor instead.
 func (*GetProposalRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *GetProposalRequest) GetApp() string {
@@ -3780,7 +3957,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3792,7 +3969,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3805,7 +3982,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -3882,7 +4059,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3894,7 +4071,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3907,7 +4084,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -3950,7 +4127,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3962,7 +4139,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3975,7 +4152,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -4081,7 +4258,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4093,7 +4270,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4106,7 +4283,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -4132,7 +4309,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4144,7 +4321,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4157,7 +4334,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -4175,7 +4352,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4364,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4200,7 +4377,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 type ListRisksRequest struct {
@@ -4211,7 +4388,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4223,7 +4400,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4236,7 +4413,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 type NodeRequest struct {
@@ -4249,7 +4426,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4261,7 +4438,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4274,7 +4451,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -4307,7 +4484,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4319,7 +4496,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4332,7 +4509,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -4392,7 +4569,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4404,7 +4581,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4417,7 +4594,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 type SetEncryptionRequest struct {
@@ -4430,7 +4607,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4442,7 +4619,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4455,7 +4632,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -4480,7 +4657,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4492,7 +4669,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4505,7 +4682,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 type FinishUpgradeRequest struct {
@@ -4517,7 +4694,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4529,7 +4706,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4542,7 +4719,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -4562,7 +4739,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4751,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4764,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -4612,7 +4789,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4801,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4814,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 type RotateAuthorityRequest struct {
@@ -4652,7 +4829,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4664,7 +4841,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4677,7 +4854,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -4703,7 +4880,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4715,7 +4892,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4728,7 +4905,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -4747,7 +4924,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4759,7 +4936,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4772,7 +4949,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -4790,7 +4967,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4802,7 +4979,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4815,7 +4992,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 type PushImageRequest struct {
@@ -4830,7 +5007,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +5019,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +5032,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -4880,7 +5057,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4892,7 +5069,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4905,7 +5082,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 type PutCertificateRequest struct {
@@ -4919,7 +5096,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4931,7 +5108,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4944,7 +5121,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -4978,7 +5155,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4990,7 +5167,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5003,7 +5180,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -5032,7 +5209,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5044,7 +5221,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5057,7 +5234,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -5096,7 +5273,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5108,7 +5285,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5121,7 +5298,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -5135,7 +5312,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5147,7 +5324,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5160,7 +5337,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -5193,7 +5370,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5205,7 +5382,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5218,7 +5395,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -5236,7 +5413,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5248,7 +5425,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5261,7 +5438,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 type PutDNSProviderRequest struct {
@@ -5279,7 +5456,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5291,7 +5468,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5304,7 +5481,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -5352,7 +5529,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5364,7 +5541,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5377,7 +5554,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -5402,7 +5579,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5414,7 +5591,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5427,7 +5604,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 type PutAddressRequest struct {
@@ -5443,7 +5620,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5455,7 +5632,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5468,7 +5645,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -5516,7 +5693,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5528,7 +5705,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5541,7 +5718,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -5566,7 +5743,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5578,7 +5755,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5591,7 +5768,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 type PutDrainRequest struct {
@@ -5607,7 +5784,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5619,7 +5796,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5632,7 +5809,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -5680,7 +5857,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5692,7 +5869,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5705,7 +5882,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -5735,7 +5912,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5747,7 +5924,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5760,7 +5937,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -5809,7 +5986,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5821,7 +5998,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5834,7 +6011,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -5870,7 +6047,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5882,7 +6059,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5895,7 +6072,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -5936,7 +6113,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5948,7 +6125,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5961,7 +6138,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -5986,7 +6163,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5998,7 +6175,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6011,7 +6188,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 type PutRegistryRequest struct {
@@ -6026,7 +6203,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6038,7 +6215,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6051,7 +6228,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -6092,7 +6269,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6104,7 +6281,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6117,7 +6294,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -6142,7 +6319,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6331,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6344,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 type CreateTokenRequest struct {
@@ -6184,7 +6361,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6196,7 +6373,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6209,7 +6386,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -6264,7 +6441,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6276,7 +6453,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6289,7 +6466,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -6316,7 +6493,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6328,7 +6505,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6341,7 +6518,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -6368,7 +6545,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6380,7 +6557,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6393,7 +6570,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -6418,7 +6595,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6430,7 +6607,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6443,7 +6620,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 type PutLoginProviderRequest struct {
@@ -6457,7 +6634,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6469,7 +6646,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6482,7 +6659,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -6515,7 +6692,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6527,7 +6704,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6540,7 +6717,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -6560,7 +6737,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6572,7 +6749,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6585,7 +6762,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -6612,7 +6789,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6624,7 +6801,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6637,7 +6814,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -6662,7 +6839,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6674,7 +6851,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6687,7 +6864,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 type BeginLoginRequest struct {
@@ -6700,7 +6877,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6712,7 +6889,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6725,7 +6902,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -6751,7 +6928,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6763,7 +6940,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6776,7 +6953,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -6797,7 +6974,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6809,7 +6986,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6822,7 +6999,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -6856,7 +7033,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6868,7 +7045,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6881,7 +7058,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -6907,7 +7084,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6919,7 +7096,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6932,7 +7109,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -6951,7 +7128,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6963,7 +7140,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6976,7 +7153,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -6995,7 +7172,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7007,7 +7184,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7020,7 +7197,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -7038,7 +7215,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7050,7 +7227,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7063,7 +7240,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 type OpenConsoleRequest struct {
@@ -7074,7 +7251,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7086,7 +7263,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7099,7 +7276,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 type SignInRequest struct {
@@ -7110,7 +7287,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7122,7 +7299,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7135,7 +7312,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 type SignOutRequest struct {
@@ -7146,7 +7323,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7158,7 +7335,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7171,7 +7348,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 type PassReply struct {
@@ -7184,7 +7361,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7196,7 +7373,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7209,7 +7386,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -7234,7 +7411,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7246,7 +7423,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7259,7 +7436,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 type PutPoolRequest struct {
@@ -7272,7 +7449,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7284,7 +7461,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7297,7 +7474,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -7326,7 +7503,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7338,7 +7515,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7351,7 +7528,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -7403,7 +7580,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7415,7 +7592,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7428,7 +7605,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -7546,7 +7723,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7558,7 +7735,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7571,7 +7748,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -7790,7 +7967,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7802,7 +7979,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7815,7 +7992,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Open) GetKind() string {
@@ -7940,7 +8117,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7952,7 +8129,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7965,7 +8142,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -7991,7 +8168,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8003,7 +8180,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8016,7 +8193,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -8026,17 +8203,20 @@ func (x *Exit) GetCode() int32 {
 	return 0
 }
 
+// Failure is an api.Error. As a detail of a status, it has only the reason and the object.
 type Failure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	Message       string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Object        string                 `protobuf:"bytes,4,opt,name=object,proto3" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8048,7 +8228,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8061,7 +8241,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Failure) GetCode() string {
@@ -8074,6 +8254,20 @@ func (x *Failure) GetCode() string {
 func (x *Failure) GetMessage() string {
 	if x != nil {
 		return x.Message
+	}
+	return ""
+}
+
+func (x *Failure) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Failure) GetObject() string {
+	if x != nil {
+		return x.Object
 	}
 	return ""
 }
@@ -8280,7 +8474,7 @@ const file_control_proto_rawDesc = "" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06locked\x18\x02 \x01(\bR\x06locked\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\"\xa4\x01\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"\xb8\x01\n" +
 	"\x0fCloneAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x18\n" +
@@ -8288,7 +8482,24 @@ const file_control_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12\x1a\n" +
 	"\bconfined\x18\x05 \x01(\bR\bconfined\x12\x12\n" +
-	"\x04team\x18\x10 \x01(\tR\x04team\"\x8e\x01\n" +
+	"\x04data\x18\x06 \x01(\bR\x04data\x12\x12\n" +
+	"\x04team\x18\x10 \x01(\tR\x04team\"\xce\x01\n" +
+	"\x13BeginRestoreRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
+	"\x06backup\x18\x02 \x01(\tR\x06backup\x12\x1a\n" +
+	"\bresource\x18\x03 \x01(\tR\bresource\x12\x16\n" +
+	"\x06volume\x18\x04 \x01(\tR\x06volume\x12\x12\n" +
+	"\x04from\x18\x05 \x01(\tR\x04from\x12\x12\n" +
+	"\x04path\x18\x06 \x01(\tR\x04path\x12\x12\n" +
+	"\x04save\x18\a \x01(\bR\x04save\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\b \x01(\tR\trequestId\"e\n" +
+	"\x10OperationRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
+	"\x03all\x18\x03 \x01(\bR\x03all\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"\x8e\x01\n" +
 	"\x13CloseNetworkRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04rack\x18\x02 \x01(\bR\x04rack\x12\x1a\n" +
@@ -8715,10 +8926,12 @@ const file_control_proto_rawDesc = "" +
 	"\x04rows\x18\x01 \x01(\rR\x04rows\x12\x12\n" +
 	"\x04cols\x18\x02 \x01(\rR\x04cols\"\x1a\n" +
 	"\x04Exit\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\x05R\x04code\"7\n" +
+	"\x04code\x18\x01 \x01(\x05R\x04code\"g\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage2\x81f\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
+	"\x06object\x18\x04 \x01(\tR\x06object2\x9bi\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -8758,7 +8971,14 @@ const file_control_proto_rawDesc = "" +
 	"\n" +
 	"RestoreApp\x12\x1c.slipway.v1.AppBackupRequest\x1a\x15.slipway.v1.Documents\x12K\n" +
 	"\x0fUpgradeResource\x12\".slipway.v1.UpgradeResourceRequest\x1a\x14.slipway.v1.Document\x12I\n" +
-	"\x0eChangePassword\x12!.slipway.v1.ChangePasswordRequest\x1a\x14.slipway.v1.Document\x12A\n" +
+	"\x0eChangePassword\x12!.slipway.v1.ChangePasswordRequest\x1a\x14.slipway.v1.Document\x12>\n" +
+	"\vPruneVolume\x12\x19.slipway.v1.VolumeRequest\x1a\x14.slipway.v1.Document\x12E\n" +
+	"\fBeginRestore\x12\x1f.slipway.v1.BeginRestoreRequest\x1a\x14.slipway.v1.Document\x12?\n" +
+	"\n" +
+	"BeginClone\x12\x1b.slipway.v1.CloneAppRequest\x1a\x14.slipway.v1.Document\x12E\n" +
+	"\x0eListOperations\x12\x1c.slipway.v1.OperationRequest\x1a\x15.slipway.v1.Documents\x12B\n" +
+	"\fGetOperation\x12\x1c.slipway.v1.OperationRequest\x1a\x14.slipway.v1.Document\x12E\n" +
+	"\x0fCancelOperation\x12\x1c.slipway.v1.OperationRequest\x1a\x14.slipway.v1.Document\x12A\n" +
 	"\vListDeleted\x12\x1b.slipway.v1.ListAppsRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
 	"\vUndeleteApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12<\n" +
 	"\vListDomains\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12=\n" +
@@ -8954,7 +9174,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 142)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 144)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -8997,124 +9217,126 @@ var file_control_proto_goTypes = []any{
 	(*SetTimerRequest)(nil),                   // 38: slipway.v1.SetTimerRequest
 	(*LockAppRequest)(nil),                    // 39: slipway.v1.LockAppRequest
 	(*CloneAppRequest)(nil),                   // 40: slipway.v1.CloneAppRequest
-	(*CloseNetworkRequest)(nil),               // 41: slipway.v1.CloseNetworkRequest
-	(*ExpireAppRequest)(nil),                  // 42: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 43: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 44: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 45: slipway.v1.HasSourceReply
-	(*SourcePiece)(nil),                       // 46: slipway.v1.SourcePiece
-	(*UploadSourceRequest)(nil),               // 47: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 48: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 49: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 50: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 51: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 52: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 53: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 54: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 55: slipway.v1.SetEnvRequest
-	(*SetPipelineRequest)(nil),                // 56: slipway.v1.SetPipelineRequest
-	(*FreezeAppRequest)(nil),                  // 57: slipway.v1.FreezeAppRequest
-	(*ProposeRequest)(nil),                    // 58: slipway.v1.ProposeRequest
-	(*GetProposalRequest)(nil),                // 59: slipway.v1.GetProposalRequest
-	(*ScaleRequest)(nil),                      // 60: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 61: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 62: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 63: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 64: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 65: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 66: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 67: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 68: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 69: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 70: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 71: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 72: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 73: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 74: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 75: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 76: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 77: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 78: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 79: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 80: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 81: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 82: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 83: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 84: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 85: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 86: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 87: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 88: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 89: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 90: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 91: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 92: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 93: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 94: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 95: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 96: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 97: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 98: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 99: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 100: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 101: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 102: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 103: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 104: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 105: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 106: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 107: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 108: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 109: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 110: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 111: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 112: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 113: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 114: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 115: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 116: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 117: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 118: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 119: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 120: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 121: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 122: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 123: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 124: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 125: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 126: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 127: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 128: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 129: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 130: slipway.v1.Frame
-	(*Open)(nil),                              // 131: slipway.v1.Open
-	(*Resize)(nil),                            // 132: slipway.v1.Resize
-	(*Exit)(nil),                              // 133: slipway.v1.Exit
-	(*Failure)(nil),                           // 134: slipway.v1.Failure
-	nil,                                       // 135: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 136: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 137: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 138: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 139: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 140: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 141: slipway.v1.RunRequest.EnvEntry
+	(*BeginRestoreRequest)(nil),               // 41: slipway.v1.BeginRestoreRequest
+	(*OperationRequest)(nil),                  // 42: slipway.v1.OperationRequest
+	(*CloseNetworkRequest)(nil),               // 43: slipway.v1.CloseNetworkRequest
+	(*ExpireAppRequest)(nil),                  // 44: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 45: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 46: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 47: slipway.v1.HasSourceReply
+	(*SourcePiece)(nil),                       // 48: slipway.v1.SourcePiece
+	(*UploadSourceRequest)(nil),               // 49: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 50: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 51: slipway.v1.CreateBuildRequest
+	(*BuildChunk)(nil),                        // 52: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 53: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 54: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 55: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 56: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 57: slipway.v1.SetEnvRequest
+	(*SetPipelineRequest)(nil),                // 58: slipway.v1.SetPipelineRequest
+	(*FreezeAppRequest)(nil),                  // 59: slipway.v1.FreezeAppRequest
+	(*ProposeRequest)(nil),                    // 60: slipway.v1.ProposeRequest
+	(*GetProposalRequest)(nil),                // 61: slipway.v1.GetProposalRequest
+	(*ScaleRequest)(nil),                      // 62: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 63: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 64: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 65: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 66: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 67: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 68: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 69: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 70: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 71: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 72: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 73: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 74: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 75: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 76: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 77: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 78: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 79: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 80: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 81: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 82: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 83: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 84: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 85: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 86: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 87: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 88: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 89: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 90: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 91: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 92: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 93: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 94: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 95: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 96: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 97: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 98: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 99: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 100: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 101: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 102: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 103: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 104: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 105: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 106: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 107: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 108: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 109: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 110: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 111: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 112: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 113: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 114: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 115: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 116: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 117: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 118: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 119: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 120: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 121: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 122: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 123: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 124: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 125: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 126: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 127: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 128: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 129: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 130: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 131: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 132: slipway.v1.Frame
+	(*Open)(nil),                              // 133: slipway.v1.Open
+	(*Resize)(nil),                            // 134: slipway.v1.Resize
+	(*Exit)(nil),                              // 135: slipway.v1.Exit
+	(*Failure)(nil),                           // 136: slipway.v1.Failure
+	nil,                                       // 137: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 138: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 139: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 140: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 141: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 142: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 143: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	135, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
-	46,  // 1: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	136, // 2: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	137, // 3: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	63,  // 4: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	64,  // 5: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	138, // 6: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	139, // 7: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	140, // 8: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	114, // 9: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	141, // 10: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	131, // 11: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	132, // 12: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	133, // 13: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	134, // 14: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	137, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	48,  // 1: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
+	138, // 2: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	139, // 3: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	65,  // 4: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	66,  // 5: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	140, // 6: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	141, // 7: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	142, // 8: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	116, // 9: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	143, // 10: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	133, // 11: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	134, // 12: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	135, // 13: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	136, // 14: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 15: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 16: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 17: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -9128,10 +9350,10 @@ var file_control_proto_depIdxs = []int32{
 	9,   // 25: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
 	10,  // 26: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
 	40,  // 27: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	42,  // 28: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	44,  // 28: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
 	7,   // 29: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	41,  // 30: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	43,  // 31: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	43,  // 30: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	45,  // 31: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
 	34,  // 32: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
 	7,   // 33: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
 	7,   // 34: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
@@ -9150,367 +9372,379 @@ var file_control_proto_depIdxs = []int32{
 	21,  // 47: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
 	25,  // 48: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
 	26,  // 49: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	6,   // 50: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 51: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 52: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 53: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	17,  // 54: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	16,  // 55: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 56: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 57: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	7,   // 58: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	11,  // 59: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	44,  // 60: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	47,  // 61: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	49,  // 62: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 63: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	19,  // 64: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	19,  // 65: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	51,  // 66: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	52,  // 67: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 68: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	19,  // 69: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	53,  // 70: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	19,  // 71: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	55,  // 72: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	19,  // 73: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	19,  // 74: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	19,  // 75: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 76: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
-	56,  // 77: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
-	57,  // 78: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
-	58,  // 79: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
-	58,  // 80: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
-	7,   // 81: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
-	59,  // 82: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
-	19,  // 83: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
-	19,  // 84: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
-	7,   // 85: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	19,  // 86: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	19,  // 87: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 88: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	60,  // 89: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	34,  // 90: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 91: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	19,  // 92: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	18,  // 93: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 94: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	19,  // 95: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 96: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 97: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 98: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	22,  // 99: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 100: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 101: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	19,  // 102: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	19,  // 103: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	20,  // 104: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	20,  // 105: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	27,  // 106: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	28,  // 107: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	29,  // 108: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	30,  // 109: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	27,  // 110: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	31,  // 111: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	32,  // 112: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	33,  // 113: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	3,   // 114: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	12,  // 115: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
-	12,  // 116: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
-	7,   // 117: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
-	13,  // 118: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
-	7,   // 119: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
-	14,  // 120: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
-	15,  // 121: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
-	14,  // 122: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
-	7,   // 123: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	38,  // 124: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	19,  // 125: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	35,  // 126: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
-	7,   // 127: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
-	36,  // 128: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
-	19,  // 129: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
-	19,  // 130: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
-	0,   // 131: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
-	37,  // 132: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
-	37,  // 133: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	128, // 134: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	19,  // 135: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	19,  // 136: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	129, // 137: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	130, // 138: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	19,  // 139: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	34,  // 140: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	61,  // 141: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	62,  // 142: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	66,  // 143: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	65,  // 144: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 145: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	67,  // 146: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	67,  // 147: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	68,  // 148: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	67,  // 149: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	126, // 150: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	127, // 151: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	69,  // 152: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	73,  // 153: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	71,  // 154: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	72,  // 155: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 156: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	70,  // 157: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	74,  // 158: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	75,  // 159: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	76,  // 160: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	78,  // 161: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	79,  // 162: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	100, // 163: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	101, // 164: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	102, // 165: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	80,  // 166: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	81,  // 167: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	82,  // 168: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	82,  // 169: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	83,  // 170: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	84,  // 171: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	85,  // 172: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	86,  // 173: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	87,  // 174: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	88,  // 175: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	89,  // 176: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	90,  // 177: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	91,  // 178: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	92,  // 179: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	93,  // 180: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	94,  // 181: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	95,  // 182: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	95,  // 183: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 184: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	96,  // 185: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	97,  // 186: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	97,  // 187: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	98,  // 188: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	99,  // 189: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	103, // 190: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	104, // 191: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	106, // 192: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	107, // 193: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	108, // 194: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	109, // 195: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	110, // 196: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	111, // 197: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	112, // 198: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	112, // 199: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	112, // 200: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	113, // 201: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	114, // 202: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	116, // 203: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	118, // 204: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	119, // 205: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	119, // 206: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	120, // 207: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	121, // 208: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	122, // 209: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	123, // 210: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	124, // 211: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 212: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 213: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 214: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 215: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 216: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 217: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 218: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 219: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 220: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 221: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 222: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 223: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 224: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 225: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 226: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 227: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 228: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 229: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 230: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 231: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 232: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 233: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 234: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 235: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 236: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 237: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 238: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 239: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 240: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 241: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 242: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 243: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 244: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 245: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 246: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	2,   // 247: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 248: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 249: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 250: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 251: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 252: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 253: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 254: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 255: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 256: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	45,  // 257: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	48,  // 258: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 259: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 260: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 261: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	50,  // 262: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 263: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	130, // 264: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 265: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 266: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 267: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	54,  // 268: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 269: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 270: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 273: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 274: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 275: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 276: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 277: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 278: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 279: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 280: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 281: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	2,   // 282: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 283: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 284: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 285: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 286: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 287: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 288: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 289: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 290: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 291: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 292: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 293: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 294: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	50,  // 295: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 296: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 297: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 298: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 299: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 300: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 301: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 302: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 303: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 304: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 305: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 306: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 307: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 308: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 309: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 310: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 311: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	1,   // 312: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 313: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 314: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 315: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 316: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 317: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 318: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 319: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	2,   // 320: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 321: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 322: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 323: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 324: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 325: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 326: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 327: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 328: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 329: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 330: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 331: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 332: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 333: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 334: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	130, // 335: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 336: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 337: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 338: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 339: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 340: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 341: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 342: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 343: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 344: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 345: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 346: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 347: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 348: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 349: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 350: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 351: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 352: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 353: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 354: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 355: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 356: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	77,  // 357: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 358: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 359: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 360: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 361: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 362: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 363: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 364: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 365: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 366: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 367: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 368: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 369: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 370: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 371: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 372: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 373: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 374: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 375: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 376: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 377: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 378: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 379: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 380: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 381: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 382: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 383: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 384: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 385: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 386: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 387: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	105, // 388: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 389: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	105, // 390: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 391: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 392: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 393: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 394: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 395: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 396: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 397: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 398: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	115, // 399: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	117, // 400: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 401: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 402: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 403: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	117, // 404: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 405: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	125, // 406: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	125, // 407: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 408: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	212, // [212:409] is the sub-list for method output_type
-	15,  // [15:212] is the sub-list for method input_type
+	23,  // 50: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
+	41,  // 51: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
+	40,  // 52: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
+	42,  // 53: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
+	42,  // 54: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
+	42,  // 55: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
+	6,   // 56: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 57: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 58: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 59: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	17,  // 60: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	16,  // 61: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 62: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 63: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	7,   // 64: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	11,  // 65: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	46,  // 66: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	49,  // 67: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	51,  // 68: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 69: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	19,  // 70: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	19,  // 71: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	53,  // 72: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	54,  // 73: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 74: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	19,  // 75: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	55,  // 76: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	19,  // 77: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	57,  // 78: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	19,  // 79: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	19,  // 80: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	19,  // 81: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 82: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
+	58,  // 83: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	59,  // 84: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	60,  // 85: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	60,  // 86: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	7,   // 87: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
+	61,  // 88: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	19,  // 89: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
+	19,  // 90: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
+	7,   // 91: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	19,  // 92: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	19,  // 93: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 94: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	62,  // 95: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	34,  // 96: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 97: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	19,  // 98: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	18,  // 99: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 100: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	19,  // 101: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 102: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 103: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 104: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	22,  // 105: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 106: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 107: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	19,  // 108: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	19,  // 109: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	20,  // 110: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	20,  // 111: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	27,  // 112: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	28,  // 113: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	29,  // 114: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	30,  // 115: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	27,  // 116: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	31,  // 117: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	32,  // 118: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	33,  // 119: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 120: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	12,  // 121: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	12,  // 122: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	7,   // 123: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	13,  // 124: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	7,   // 125: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	14,  // 126: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	15,  // 127: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	14,  // 128: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	7,   // 129: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	38,  // 130: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	19,  // 131: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	35,  // 132: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
+	7,   // 133: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
+	36,  // 134: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
+	19,  // 135: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
+	19,  // 136: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
+	0,   // 137: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
+	37,  // 138: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
+	37,  // 139: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
+	130, // 140: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	19,  // 141: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	19,  // 142: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	131, // 143: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	132, // 144: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	19,  // 145: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	34,  // 146: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	63,  // 147: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	64,  // 148: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	68,  // 149: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	67,  // 150: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 151: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	69,  // 152: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	69,  // 153: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	70,  // 154: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	69,  // 155: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	128, // 156: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	129, // 157: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	71,  // 158: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	75,  // 159: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	73,  // 160: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	74,  // 161: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 162: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	72,  // 163: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	76,  // 164: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	77,  // 165: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	78,  // 166: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	80,  // 167: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	81,  // 168: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	102, // 169: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	103, // 170: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	104, // 171: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	82,  // 172: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	83,  // 173: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	84,  // 174: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	84,  // 175: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	85,  // 176: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	86,  // 177: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	87,  // 178: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	88,  // 179: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	89,  // 180: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	90,  // 181: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	91,  // 182: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	92,  // 183: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	93,  // 184: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	94,  // 185: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	95,  // 186: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	96,  // 187: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	97,  // 188: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	97,  // 189: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	7,   // 190: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	98,  // 191: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	99,  // 192: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	99,  // 193: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	100, // 194: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	101, // 195: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	105, // 196: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	106, // 197: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	108, // 198: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	109, // 199: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	110, // 200: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	111, // 201: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	112, // 202: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	113, // 203: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	114, // 204: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	114, // 205: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	114, // 206: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	115, // 207: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	116, // 208: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	118, // 209: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	120, // 210: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	121, // 211: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	121, // 212: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	122, // 213: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	123, // 214: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	124, // 215: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	125, // 216: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	126, // 217: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 218: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 219: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 220: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 221: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 222: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 223: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 224: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 225: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 226: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 227: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 228: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 229: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 230: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 231: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 232: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 233: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 234: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 235: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 236: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 237: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 238: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 239: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 240: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 241: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 242: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 243: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 244: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 245: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 246: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 247: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 248: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 249: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 250: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 251: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 252: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 253: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 254: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 255: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 256: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 257: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 258: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 259: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 260: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 261: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 262: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 263: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 264: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 265: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 266: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 267: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 268: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	47,  // 269: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	50,  // 270: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 271: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 272: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 273: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	52,  // 274: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 275: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	132, // 276: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 277: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 278: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 279: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	56,  // 280: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 281: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 282: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 283: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 284: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 285: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 286: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 287: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 288: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 289: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 290: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 291: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 292: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 293: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	2,   // 294: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 295: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 296: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 297: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 298: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 299: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 300: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 301: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 302: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 303: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 304: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 305: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 306: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	52,  // 307: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 308: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 309: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 310: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 311: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 312: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 313: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 314: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 315: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 316: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 317: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 318: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 319: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 320: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 321: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 322: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 323: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	1,   // 324: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 325: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 326: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 327: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 328: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 329: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 330: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 331: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	2,   // 332: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 333: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 334: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 335: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 336: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 337: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 338: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 339: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 340: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 341: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 342: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 343: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 344: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 345: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 346: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	132, // 347: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 348: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 349: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 350: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 351: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 352: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 353: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 354: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 355: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 356: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 357: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 358: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 359: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 360: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 361: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 362: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 363: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 364: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 365: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 366: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 367: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 368: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	79,  // 369: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 370: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 371: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 372: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 373: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 374: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 375: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 376: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 377: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 378: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 379: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 380: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 381: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 382: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 383: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 384: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 385: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 386: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 387: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 388: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 389: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 390: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 391: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 392: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 393: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 394: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 395: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 396: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 397: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 398: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 399: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	107, // 400: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 401: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	107, // 402: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 403: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 404: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 405: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 406: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 407: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 408: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 409: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 410: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	117, // 411: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	119, // 412: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 413: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 414: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 415: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	119, // 416: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 417: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	127, // 418: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	127, // 419: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 420: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	218, // [218:421] is the sub-list for method output_type
+	15,  // [15:218] is the sub-list for method input_type
 	15,  // [15:15] is the sub-list for extension type_name
 	15,  // [15:15] is the sub-list for extension extendee
 	0,   // [0:15] is the sub-list for field type_name
@@ -9521,16 +9755,16 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[60].OneofWrappers = []any{}
-	file_control_proto_msgTypes[62].OneofWrappers = []any{
+	file_control_proto_msgTypes[62].OneofWrappers = []any{}
+	file_control_proto_msgTypes[64].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[68].OneofWrappers = []any{}
-	file_control_proto_msgTypes[130].OneofWrappers = []any{
+	file_control_proto_msgTypes[70].OneofWrappers = []any{}
+	file_control_proto_msgTypes[132].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -9550,7 +9784,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   142,
+			NumMessages:   144,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

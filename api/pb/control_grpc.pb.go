@@ -60,6 +60,12 @@ const (
 	Control_RestoreApp_FullMethodName                 = "/slipway.v1.Control/RestoreApp"
 	Control_UpgradeResource_FullMethodName            = "/slipway.v1.Control/UpgradeResource"
 	Control_ChangePassword_FullMethodName             = "/slipway.v1.Control/ChangePassword"
+	Control_PruneVolume_FullMethodName                = "/slipway.v1.Control/PruneVolume"
+	Control_BeginRestore_FullMethodName               = "/slipway.v1.Control/BeginRestore"
+	Control_BeginClone_FullMethodName                 = "/slipway.v1.Control/BeginClone"
+	Control_ListOperations_FullMethodName             = "/slipway.v1.Control/ListOperations"
+	Control_GetOperation_FullMethodName               = "/slipway.v1.Control/GetOperation"
+	Control_CancelOperation_FullMethodName            = "/slipway.v1.Control/CancelOperation"
 	Control_ListDeleted_FullMethodName                = "/slipway.v1.Control/ListDeleted"
 	Control_UndeleteApp_FullMethodName                = "/slipway.v1.Control/UndeleteApp"
 	Control_ListDomains_FullMethodName                = "/slipway.v1.Control/ListDomains"
@@ -265,6 +271,12 @@ type ControlClient interface {
 	RestoreApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Documents, error)
 	UpgradeResource(ctx context.Context, in *UpgradeResourceRequest, opts ...grpc.CallOption) (*Document, error)
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*Document, error)
+	PruneVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
+	BeginRestore(ctx context.Context, in *BeginRestoreRequest, opts ...grpc.CallOption) (*Document, error)
+	BeginClone(ctx context.Context, in *CloneAppRequest, opts ...grpc.CallOption) (*Document, error)
+	ListOperations(ctx context.Context, in *OperationRequest, opts ...grpc.CallOption) (*Documents, error)
+	GetOperation(ctx context.Context, in *OperationRequest, opts ...grpc.CallOption) (*Document, error)
+	CancelOperation(ctx context.Context, in *OperationRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDeleted(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
 	UndeleteApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ListDomains(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -849,6 +861,66 @@ func (c *controlClient) ChangePassword(ctx context.Context, in *ChangePasswordRe
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_ChangePassword_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PruneVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PruneVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) BeginRestore(ctx context.Context, in *BeginRestoreRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_BeginRestore_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) BeginClone(ctx context.Context, in *CloneAppRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_BeginClone_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListOperations(ctx context.Context, in *OperationRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListOperations_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GetOperation(ctx context.Context, in *OperationRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetOperation_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) CancelOperation(ctx context.Context, in *OperationRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_CancelOperation_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -2573,6 +2645,12 @@ type ControlServer interface {
 	RestoreApp(context.Context, *AppBackupRequest) (*Documents, error)
 	UpgradeResource(context.Context, *UpgradeResourceRequest) (*Document, error)
 	ChangePassword(context.Context, *ChangePasswordRequest) (*Document, error)
+	PruneVolume(context.Context, *VolumeRequest) (*Document, error)
+	BeginRestore(context.Context, *BeginRestoreRequest) (*Document, error)
+	BeginClone(context.Context, *CloneAppRequest) (*Document, error)
+	ListOperations(context.Context, *OperationRequest) (*Documents, error)
+	GetOperation(context.Context, *OperationRequest) (*Document, error)
+	CancelOperation(context.Context, *OperationRequest) (*Document, error)
 	ListDeleted(context.Context, *ListAppsRequest) (*Documents, error)
 	UndeleteApp(context.Context, *AppRequest) (*Document, error)
 	ListDomains(context.Context, *AppRequest) (*Documents, error)
@@ -2908,6 +2986,24 @@ func (UnimplementedControlServer) UpgradeResource(context.Context, *UpgradeResou
 }
 func (UnimplementedControlServer) ChangePassword(context.Context, *ChangePasswordRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method ChangePassword not implemented")
+}
+func (UnimplementedControlServer) PruneVolume(context.Context, *VolumeRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PruneVolume not implemented")
+}
+func (UnimplementedControlServer) BeginRestore(context.Context, *BeginRestoreRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method BeginRestore not implemented")
+}
+func (UnimplementedControlServer) BeginClone(context.Context, *CloneAppRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method BeginClone not implemented")
+}
+func (UnimplementedControlServer) ListOperations(context.Context, *OperationRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListOperations not implemented")
+}
+func (UnimplementedControlServer) GetOperation(context.Context, *OperationRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetOperation not implemented")
+}
+func (UnimplementedControlServer) CancelOperation(context.Context, *OperationRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelOperation not implemented")
 }
 func (UnimplementedControlServer) ListDeleted(context.Context, *ListAppsRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeleted not implemented")
@@ -4035,6 +4131,114 @@ func _Control_ChangePassword_Handler(srv interface{}, ctx context.Context, dec f
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).ChangePassword(ctx, req.(*ChangePasswordRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PruneVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PruneVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PruneVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PruneVolume(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_BeginRestore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BeginRestoreRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).BeginRestore(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_BeginRestore_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).BeginRestore(ctx, req.(*BeginRestoreRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_BeginClone_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CloneAppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).BeginClone(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_BeginClone_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).BeginClone(ctx, req.(*CloneAppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListOperations_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OperationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListOperations(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListOperations_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListOperations(ctx, req.(*OperationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetOperation_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OperationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetOperation(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetOperation_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetOperation(ctx, req.(*OperationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_CancelOperation_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OperationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).CancelOperation(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_CancelOperation_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).CancelOperation(ctx, req.(*OperationRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -7018,6 +7222,30 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ChangePassword",
 			Handler:    _Control_ChangePassword_Handler,
+		},
+		{
+			MethodName: "PruneVolume",
+			Handler:    _Control_PruneVolume_Handler,
+		},
+		{
+			MethodName: "BeginRestore",
+			Handler:    _Control_BeginRestore_Handler,
+		},
+		{
+			MethodName: "BeginClone",
+			Handler:    _Control_BeginClone_Handler,
+		},
+		{
+			MethodName: "ListOperations",
+			Handler:    _Control_ListOperations_Handler,
+		},
+		{
+			MethodName: "GetOperation",
+			Handler:    _Control_GetOperation_Handler,
+		},
+		{
+			MethodName: "CancelOperation",
+			Handler:    _Control_CancelOperation_Handler,
 		},
 		{
 			MethodName: "ListDeleted",

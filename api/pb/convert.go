@@ -75,12 +75,40 @@ func Error(err error) error {
 		return nil
 	}
 	if e, ok := errors.AsType[*api.Error](err); ok {
-		return status.Error(toGRPC[e.Code], err.Error())
+		return withReason(status.New(toGRPC[e.Code], err.Error()), err).Err()
 	}
 	if s, ok := status.FromError(err); ok {
 		return s.Err()
 	}
 	return status.FromContextError(err).Err()
+}
+
+// withReason adds the reason of an error to its status.
+func withReason(s *status.Status, err error) *status.Status {
+	if api.ReasonOf(err) == "" {
+		return s
+	}
+	f := FailureOf(err)
+	detailed, failed := s.WithDetails(&Failure{Reason: f.Reason, Object: f.Object})
+	if failed != nil {
+		return s
+	}
+	return detailed
+}
+
+// FailureOf returns an error as a stream reports it.
+func FailureOf(err error) *Failure {
+	return &Failure{
+		Code: string(api.CodeOf(err)), Message: err.Error(), Reason: string(api.ReasonOf(err)),
+		Object: strings.ToValidUTF8(api.ObjectOf(err), "?"),
+	}
+}
+
+// Err returns the error that a stream has reported.
+func (f *Failure) Err() *api.Error {
+	return &api.Error{
+		Code: api.Code(f.GetCode()), Message: f.GetMessage(), Reason: api.Reason(f.GetReason()), Object: f.GetObject(),
+	}
 }
 
 // oldEncoding is the end of gRPC's error for a message that it cannot send because of invalid UTF-8. The error does
@@ -111,7 +139,13 @@ func FromError(err error) error {
 	if s.Code() == codes.Unauthenticated {
 		code = api.CodeDenied
 	}
-	return &api.Error{Code: code, Message: s.Message(), Err: err}
+	e := &api.Error{Code: code, Message: s.Message(), Err: err}
+	for _, detail := range s.Details() {
+		if f, ok := detail.(*Failure); ok {
+			e.Reason, e.Object = api.Reason(f.GetReason()), f.GetObject()
+		}
+	}
+	return e
 }
 
 // LeaderKey is the trailer in which a server that is not the leader sends the leader's address.

@@ -21,6 +21,11 @@ func WithReason(ctx context.Context, reason string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, reasonKey, url.PathEscape(reason))
 }
 
+// Received returns a context in which Reason finds a reason, for work that goes on after its call.
+func Received(ctx context.Context, reason string) context.Context {
+	return metadata.NewIncomingContext(ctx, metadata.Pairs(reasonKey, url.PathEscape(reason)))
+}
+
 // Reason returns the reason that the caller sent; "" if it sent none.
 func Reason(ctx context.Context) (string, error) {
 	values := metadata.ValueFromIncomingContext(ctx, reasonKey)

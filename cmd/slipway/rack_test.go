@@ -73,6 +73,9 @@ func startRack(t testing.TB) *testRack {
 	service := control.New(control.Config{
 		Store: store, Keyring: keys, Objects: blobStore{blobs}, Agents: agent, Callers: callers{}, Scheduler: server.Planner{},
 		Rand: mint, Now: time.Now, Log: slog.New(slog.DiscardHandler), Version: "test",
+		As: func(ctx context.Context, actor string, app api.AppName) context.Context {
+			return auth.WithIdentity(ctx, auth.Identity{Name: actor, Role: auth.RoleDeployer, Apps: []api.AppName{app}})
+		},
 		NewAuthority: r.newAuthority, Images: listedImages{new(sync.Map)}, CheckDNSProvider: certificates.NewDNS(certificates.DNSConfig{}).Check,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -80,8 +83,7 @@ func startRack(t testing.TB) *testRack {
 	r.seed(ctx, t)
 	running.Go(func() { r.lead(ctx) })
 	running.Go(func() { agent.run(ctx) })
-	running.Go(func() { _ = service.RunFinisher(ctx) })
-	running.Go(func() { _ = service.RunProposals(ctx) })
+	running.Go(func() { _ = service.Lead(ctx) })
 	stop := r.serve(t, service)
 	t.Cleanup(func() {
 		cancel()

@@ -11,7 +11,7 @@ var topics = []struct{ title, commands string }{
 	{"Build and deploy:", "build builds deploy git import init mcp pipeline previews promote proposals propose releases " +
 		"start test validate workflows"},
 	{"Your app:", "apps balancers cp domains env exec logs metrics network open proxy ps resources restart run " +
-		"scale services jobs timers top volumes"},
+		"scale services jobs timers top volumes operations"},
 	{"Find out why:", "alerts capacity events explain recommend risks status visit what-if why why-not"},
 	{"The rack:", "addresses aws certs drains images nodes pools rack registries logins teams tokens"},
 	{"This machine:", "completion console context help login logout switch version whoami"},

@@ -158,7 +158,7 @@ func TestWhileADeploymentWaitsForItsBackup(t *testing.T) {
 			r.must(r.UpdateNode(r.ctx, "n1", client.NodeChange{Draining: new(true)}))
 			r.machines["n1"].startAgent()
 			r.readyOn(2)
-		}, api.DeployFailed, "cannot be replaced"},
+		}, api.DeploySucceeded, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, []string{"n1", "n2"}, func(r *rack) {

@@ -108,8 +108,8 @@ func (m *machine) startAgent() {
 		m.rack.t.Fatal(err)
 	}
 	a, err := agent.New(agent.Config{
-		Dir: m.dir, Server: conn, Runtime: guarded{m.engine, m}, Networks: &networks{}, Logs: store, Observer: observer{m, store},
-		Builder: builder{m, store}, Ingress: m.router, Isolation: &m.firewall, Streams: agent.NewStreams(m.engine, store), Now: time.Now, Log: m.rack.log(m.name),
+		Dir: m.dir, Server: conn, Runtime: guarded{m.engine, m}, Networks: &networks{m: m}, Logs: store, Observer: observer{m, store},
+		Builder: builder{m, store}, Ingress: m.router, Isolation: &m.firewall, Streams: ports{agent.NewStreams(m.engine, store), m.rack.ledger}, Now: time.Now, Log: m.rack.log(m.name),
 		Node: api.Node{
 			ID: m.id, Name: m.name, Version: m.version, Addr: "10.0.0.1", BootID: fmt.Sprint(m.boot),
 			Capacity: api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: 100 * api.GiB},
@@ -210,6 +210,14 @@ func (g guarded) Signal(ctx context.Context, id api.ProcessID, sig syscall.Signa
 	return g.Engine.Signal(ctx, id, sig)
 }
 
+// Pull finds every image if the rack has a ledger.
+func (g guarded) Pull(ctx context.Context, ref string, progress func(done, total api.Bytes)) (runtime.ImageInfo, error) {
+	if l := g.m.rack.ledger; l != nil {
+		g.AddImage(ref, fake.Image{Program: l.program, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}, Size: api.MiB}})
+	}
+	return g.Engine.Pull(ctx, ref, progress)
+}
+
 // Create notes what a container gets.
 func (g guarded) Create(ctx context.Context, s runtime.Spec) error {
 	g.m.mounts.Store(s.ID, s.Mounts)
@@ -218,11 +226,15 @@ func (g guarded) Create(ctx context.Context, s runtime.Spec) error {
 
 // networks gives every process an address of its own.
 type networks struct {
+	m    *machine
 	mu   sync.Mutex
 	last byte
 }
 
-func (n *networks) Add(context.Context, *api.Assignment) (runtime.Network, string, error) {
+func (n *networks) Add(_ context.Context, a *api.Assignment) (runtime.Network, string, error) {
+	if l := n.m.rack.ledger; l != nil {
+		return runtime.Network{}, l.assign(a, n.m.name), nil
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.last++
@@ -243,6 +255,9 @@ func (o observer) Watch(ctx context.Context, a *api.Assignment, _ string, starte
 		return
 	}
 	h, b := health.NewTracker(&a.Spec, started), behaviourOf(a.Env)
+	if isolated(a) {
+		b.mode = "crash" // it refuses connections
+	}
 	last := api.HealthUnknown
 	for n := 0; ctx.Err() == nil; n++ {
 		r := api.ProbeResult{Kind: health.KindHealth, Target: "GET /", At: time.Now(), Error: b.answer(time.Since(started))}

@@ -29,16 +29,22 @@ func (r *rack) tarOf(w io.Writer, files ...string) {
 	r.must(nil, out.Close())
 }
 
-// stage deploys an image to staging that the registry really has, and returns it.
-func (r *rack) stage(by *client.Client, content, text string) api.Image {
-	r.t.Helper()
-	var layer, image, archive bytes.Buffer
+// imageOf returns the archive of an image with one file.
+func (r *rack) imageOf(content string) string {
+	var layer, image bytes.Buffer
 	r.tarOf(&layer, "app", content)
 	r.tarOf(&image, "layer.tar", layer.String(), "manifest.json", `[{"Config":"config.json","Layers":["layer.tar"]}]`,
 		"config.json", fmt.Sprintf(`{"rootfs":{"type":"layers","diff_ids":["sha256:%x"]}}`, sha256.Sum256(layer.Bytes())))
+	return image.String()
+}
+
+// stage deploys an image to staging that the registry really has, and returns it.
+func (r *rack) stage(by *client.Client, content, text string) api.Image {
+	r.t.Helper()
+	var archive bytes.Buffer
 	described, _ := json.Marshal(map[string]string{"manifest": text, "git-sha": content})
 	packed := gzip.NewWriter(&archive)
-	r.tarOf(packed, "build.json", string(described), "web.B1.tar", image.String())
+	r.tarOf(packed, "build.json", string(described), "web.B1.tar", r.imageOf(content))
 	r.must(nil, packed.Close())
 	b, err := by.ImportBuild(r.ctx, "staging", &archive)
 	r.must(nil, err)

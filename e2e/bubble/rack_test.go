@@ -46,7 +46,8 @@ type rack struct {
 	stopServer func()
 	machines   map[string]*machine
 	cloud      *awsfake.Cloud
-	forge      *forge // guarded by mu
+	forge      *forge  // guarded by mu
+	ledger     *ledger // runs the programs of all images, unless it is nil
 }
 
 // inBubble runs a test on a rack with one server and the given nodes, in virtual time.

@@ -109,6 +109,8 @@ func (c *change) deleteApp(cmd DeleteApp) *api.Error {
 		c.eraseTimer(t)
 	}
 	c.stopJobs("the app was deleted", func(j *Job) bool { return j.App == a.Name })
+	c.endClonesOf(a.Name)
+	c.endChangesOf(a.Name)
 	c.settleApp(a.Name)
 	c.event("app.deleted", a.Name, string(a.Name), "")
 	return nil

@@ -126,20 +126,49 @@ func (c *change) beginAppBackup(cmd BeginAppBackup) *api.Error {
 	return nil
 }
 
+// NoAppBackup returns why a backup of an app cannot begin now; nil if it can. If only another backup is in its way, the
+// reason is api.ReasonBusy.
+func (v *View) NoAppBackup(a *api.App) *api.Error {
+	databases, volumes := v.DataOf(a)
+	for _, b := range v.BackupsRunning(a.Name) {
+		return api.Errorf(api.CodeConflict, "backup %s has not ended", b).Because(api.ReasonBusy)
+	}
+	for _, r := range volumes {
+		if err := v.NoBackup(r); err != nil {
+			return err
+		}
+	}
+	return v.checkAppBackup(a, &api.BackupSet{Parts: len(databases) + len(volumes)}, databases)
+}
+
+// BackupsRunning returns the backups of the data of an app that have not ended, beside which no other can begin.
+func (v *View) BackupsRunning(app api.AppName) (all []api.BackupID) {
+	for b := range v.BackupsOpen() {
+		if b.App == app {
+			all = append(all, b.ID)
+		}
+	}
+	for _, r := range v.Volumes(app) {
+		if b := r.BackingUp(); b != nil {
+			all = append(all, b.ID)
+		}
+	}
+	return all
+}
+
 // checkAppBackup returns why a backup of an app cannot begin, or could not become whole.
-func (c *change) checkAppBackup(a *api.App, set *api.BackupSet, databases []*api.ServiceSpec) *api.Error {
+func (v *View) checkAppBackup(a *api.App, set *api.BackupSet, databases []*api.ServiceSpec) *api.Error {
 	if set.Parts == 0 {
 		return api.Errorf(api.CodeNotFound,
 			"app %s has no database in the rack and no volume with data, so there is nothing to back up", a.Name)
 	}
-	other, err := c.AppBackup(a.Name, set.Name)
+	other, err := v.AppBackup(a.Name, set.Name)
 	if err == nil && (other.Status.Kept() || other.Status == api.BackupRunning) {
 		return api.Errorf(api.CodeConflict, "backup %s of app %s has the name %s already; choose another one", other.ID,
 			a.Name, set.Name)
 	}
 	for _, spec := range databases {
-		if !slices.ContainsFunc(slices.Collect(c.LiveOf(api.ServiceKey{App: a.Name, Service: spec.Name})),
-			func(p *api.Process) bool { return p.Kind == api.KindService && p.Ready }) {
+		if !v.willServe(api.ServiceKey{App: a.Name, Service: spec.Name}) {
 			return api.Errorf(api.CodeConflict,
 				"resource %s does not run, so nothing was backed up; see: slipway resources -a %s",
 				spec.Name.Resource(), a.Name)
@@ -166,10 +195,21 @@ func (c *change) forgetOldAppBackups(app api.AppName) {
 		if b.Status == api.BackupRunning {
 			continue
 		}
-		if newer[kind]++; newer[kind] > keep && i != proved && b.ID != all[0].Before && !c.appBackupInRestore(&b) {
+		if newer[kind]++; newer[kind] > keep && i != proved && b.ID != all[0].Before && !c.appBackupInRestore(&b) &&
+			!c.fillsClone(&b) {
 			c.forgetAppBackup(&b)
 		}
 	}
+}
+
+// fillsClone reports whether a clone is about to restore a backup.
+func (v *View) fillsClone(b *api.AppBackup) bool {
+	for clone := range v.Clones() {
+		if clone.Backup == b.ID && clone.Ended.IsZero() {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *change) appBackupInRestore(b *api.AppBackup) bool {

@@ -16,11 +16,13 @@ type wholeApp struct {
 	now time.Time
 }
 
-func newWholeApp(t *testing.T) *wholeApp {
+func newWholeApp(t *testing.T) *wholeApp { return newWholeAppIn(t, FormatNewest) }
+
+func newWholeAppIn(t *testing.T, format uint32) *wholeApp {
 	w := &wholeApp{State: New(), t: t, now: time.Unix(1e9, 0)}
 	data := []api.Volume{{Name: "data", Path: "/data"}}
 	specs := []api.ServiceSpec{{Name: "resource-db", Resource: "postgres", Volumes: data}, {Name: "web", Volumes: data}}
-	w.must(RaiseFormat{To: FormatNewest}, CreateApp{App: api.App{Name: "shop"}},
+	w.must(RaiseFormat{To: format}, CreateApp{App: api.App{Name: "shop"}},
 		RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
 		CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: specs}},
 		CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
@@ -108,6 +110,8 @@ func TestAnAppSwitchesAllOrNothing(t *testing.T) {
 		"both are filled": {[]Command{EndRestore{App: "shop", Volume: "VDB", Generation: 2}}, 2},
 		"the last fails":  {[]Command{EndRestore{App: "shop", Volume: "VDB", Generation: 2, Failure: "no"}}, 1},
 		"the node of the first is cordoned": {[]Command{UpdateNode{Node: "n2", Cordoned: new(true)},
+			EndRestore{App: "shop", Volume: "VDB", Generation: 2}}, 2},
+		"the node of the first is down": {[]Command{SetNodeStatus{Node: "n2", Status: api.NodeDown},
 			EndRestore{App: "shop", Volume: "VDB", Generation: 2}}, 1},
 	} {
 		w := newWholeApp(t)

@@ -344,8 +344,13 @@ func (c *change) undeleteData(d *DeletedApp, a *api.App) {
 	for _, b := range d.Backups {
 		c.saveBackup(b)
 	}
-	for _, r := range d.Volumes {
-		c.saveVolume(*r)
+	for _, kept := range d.Volumes {
+		r := *kept
+		if r.Archive != nil && c.Format() >= FormatOperations { // the deletion has broken these off
+			r.Archive = new(*r.Archive)
+			r.Archive.BaseFailed, r.Archive.Stalled = nil, nil
+		}
+		c.saveVolume(r)
 	}
 	if c.Format() >= FormatVolumes {
 		c.adoptVolumes(a.Name) // if it was deleted before that format

@@ -39,7 +39,7 @@ func (c *change) beginAppRestore(cmd BeginAppRestore) *api.Error {
 			return err
 		}
 		r, _ := c.volume(a.Name, api.VolumeID(c.value)) // it was just saved
-		r.Restore.Set, r.Restore.From = b.ID, b.App
+		r.Restore.Set, r.Restore.From, r.Restore.Course = b.ID, b.App, c.newCourse(cmd.Suffixes[0])
 		c.saveVolume(r)
 	}
 	c.value = ""
@@ -62,41 +62,25 @@ func (c *change) beginPart(a *api.App, b *api.AppBackup, part *api.BackupPart, s
 	return c.beginRestoreFrom(BeginRestore{Key: k, Backup: part.ID, Suffix: suffix}, b.App)
 }
 
-// fellows returns copies of the other records that are being restored together with one.
-func (c *change) fellows(r *api.VolumeRecord) (all []api.VolumeRecord) {
-	for _, other := range c.Volumes(r.App) {
-		if r.Restore.Set != "" && other.ID != r.ID && other.Restoring() && other.Restore.Set == r.Restore.Set {
-			own, _ := c.volume(r.App, other.ID) // it exists
-			all = append(all, own)
-		}
+// fellows returns the other records that are being restored together with one.
+func (v *View) fellows(r *api.VolumeRecord) []*api.VolumeRecord {
+	return slices.DeleteFunc(v.Volumes(r.App), func(other *api.VolumeRecord) bool {
+		return r.Restore.Set == "" || other.ID == r.ID || !other.Restoring() || other.Restore.Set != r.Restore.Set
+	})
+}
+
+// ownFellows returns copies of the fellows of a record.
+func (c *change) ownFellows(r *api.VolumeRecord) (all []api.VolumeRecord) {
+	for _, other := range c.fellows(r) {
+		own, _ := c.volume(r.App, other.ID) // it exists
+		all = append(all, own)
 	}
 	return all
 }
 
-// useTogether is called for a part of the restore of an app that has been filled. It waits for the others, or puts
-// all of them into use.
-func (c *change) useTogether(r *api.VolumeRecord) {
-	r.Restore.Filled = true
-	c.saveVolume(*r)
-	all := append(c.fellows(r), *r)
-	if slices.ContainsFunc(all, func(one api.VolumeRecord) bool { return !one.Restore.Filled }) {
-		return
-	}
-	for _, one := range all {
-		if n, ok := c.Node(one.Restore.Into.Node); !ok || !n.Eligible() {
-			c.failRestore(&one, fmt.Sprintf("node %s, where it was loaded, takes no processes now", one.Restore.Into.NodeName))
-			return
-		}
-	}
-	for _, one := range all {
-		c.useRestored(&one)
-	}
-	c.forgetBackupOfClone(r)
-}
-
 // failTogether fails the other parts of the restore of an app, after one has failed.
 func (c *change) failTogether(r *api.VolumeRecord) {
-	for _, other := range c.fellows(r) {
+	for _, other := range c.ownFellows(r) {
 		c.failOneRestore(&other, fmt.Sprintf("the restore of %s has failed: %s", r.Name(), r.Restore.Message))
 	}
 	c.forgetBackupOfClone(r)

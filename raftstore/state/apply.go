@@ -185,6 +185,8 @@ func (c *change) apply(cmd Command) *api.Error {
 		return c.setTimer(cmd)
 	case RunTimer:
 		return c.runTimer(cmd)
+	case operationCommand:
+		return cmd.changeOperation(c)
 	case jobCommand:
 		return cmd.changeJobs(c)
 	}

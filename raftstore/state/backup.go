@@ -99,6 +99,9 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 	if a.Deleting {
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
+	if c.Format() >= FormatOperations && b.Digest != "" && (!again || old.Digest == "" && old.Status != api.BackupRunning) {
+		return api.Errorf(api.CodeConflict, "backup %s was cancelled or deleted", b.ID)
+	}
 	for _, other := range c.Backups(b.App, b.Resource.Service()) {
 		if other.Status == api.BackupRunning && other.ID != b.ID {
 			return api.Errorf(api.CodeConflict, "backup %s of %s has not ended", other.ID, b.Resource)

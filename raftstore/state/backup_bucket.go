@@ -44,7 +44,10 @@ type (
 	// RemoveBackupStore makes the rack keep new backups only on its own disks. The bucket keeps what it has.
 	RemoveBackupStore struct{}
 	// StoreBackup records that a backup, given by its name in a bucket, was uploaded, or why it was not.
-	StoreBackup struct{ Name, Elsewhere, Problem string }
+	StoreBackup struct {
+		Name, Elsewhere, Problem string
+		Reason                   api.Reason `json:",omitzero" since:"13"`
+	}
 	// DropLeftovers records which backups, by name, were deleted from the bucket.
 	DropLeftovers struct{ Names []string }
 )
@@ -54,9 +57,6 @@ func (PutBackupStore) Type() string    { return "put_backup_store" }
 func (RemoveBackupStore) Type() string { return "remove_backup_store" }
 func (StoreBackup) Type() string       { return "store_backup" }
 func (DropLeftovers) Type() string     { return "drop_leftovers" }
-
-// NoCopyLeft begins the StoreProblem of a backup that cannot be read anywhere, so that it is no use to wait for it.
-const NoCopyLeft = "no copy is left"
 
 // theStore is the key of the only record in its table.
 const theStore = "store"
@@ -126,7 +126,7 @@ func (c *change) storeBackup(cmd StoreBackup) *api.Error {
 		return api.NotFound("backup", cmd.Name, nil)
 	}
 	b := *old
-	b.Elsewhere, b.StoreProblem = cmd.Elsewhere, cmd.Problem
+	b.Elsewhere, b.StoreProblem, b.StoreReason = cmd.Elsewhere, cmd.Problem, cmd.Reason
 	c.saveBackup(b)
 	switch {
 	case b.Elsewhere != "":
@@ -144,7 +144,8 @@ func (c *change) storeBackupOfDeleted(cmd StoreBackup) bool {
 		if i >= 0 && c.Format() >= FormatVolumes {
 			own := *d
 			own.Backups = slices.Clone(d.Backups)
-			own.Backups[i].Elsewhere, own.Backups[i].StoreProblem = cmd.Elsewhere, cmd.Problem
+			b := &own.Backups[i]
+			b.Elsewhere, b.StoreProblem, b.StoreReason = cmd.Elsewhere, cmd.Problem, cmd.Reason
 			c.saveDeletedApp(own)
 			return true
 		}

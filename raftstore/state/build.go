@@ -24,8 +24,10 @@ type EndBuild struct {
 	Build   api.BuildID
 	Images  map[api.ServiceName]api.Image
 	Failure string
-	Release *api.Release   // nil when it failed
-	Base    *api.ReleaseID `json:",omitempty"`
+	// Cancelled is as in api.Build.
+	Cancelled bool           `json:",omitzero" since:"13"`
+	Release   *api.Release   // nil when it failed
+	Base      *api.ReleaseID `json:",omitempty"`
 	// Deployment promotes the release at once; nil leaves that to the user.
 	Deployment *api.Deployment
 }
@@ -131,7 +133,7 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, err.Message
 		}
 	}
-	b.Ended, b.Images, b.Failure = c.at, cmd.Images, cmd.Failure
+	b.Ended, b.Images, b.Failure, b.Cancelled = c.at, cmd.Images, cmd.Failure, cmd.Cancelled
 	b.Status = api.BuildFailed
 	if (b.Options.Upgrades != "" || b.Options.Job != "") && cmd.Failure == "" {
 		b.Status = api.BuildComplete
@@ -151,4 +153,9 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 	c.saveBuild(b)
 	c.event("build."+string(b.Status), b.App, string(b.ID), b.Failure)
 	return nil
+}
+
+// CancelBuild returns the command that ends a build which somebody has stopped.
+func (v *View) CancelBuild(id api.BuildID, why string) EndBuild {
+	return EndBuild{Build: id, Failure: why, Cancelled: v.format >= FormatOperations}
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"iter"
 
 	"slipway/api"
@@ -13,7 +14,7 @@ import (
 type CreateDeployment struct {
 	Deployment api.Deployment
 	Active     *api.ReleaseID `json:",omitempty"`
-	// AtOnce moves all clients without a canary, and waits for no backup, as when a user goes back to an old release.
+	// AtOnce moves all clients without a canary, and waits for nothing, as when a user goes back to an old release.
 	AtOnce bool `json:",omitempty" since:"6"`
 	// Repeats is the release that a rollback goes back to. It is set only for the app of a team.
 	Repeats api.ReleaseID `json:",omitzero" since:"12"`
@@ -95,6 +96,7 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	}
 	c.beginRehearsal(&d, r)
 	d.BackingUp = c.Format() >= formatWayBack && !cmd.AtOnce && len(c.VolumesAtRisk(&d)) > 0
+	d.Waiting = !cmd.AtOnce && c.HeldDeployment(&d) != nil
 	a.Deployment = d.ID
 	c.saveApp(a)
 	c.saveDeployment(d)
@@ -132,7 +134,7 @@ func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeploymen
 	if _, ok := c.Deployment(cmd.Deployment.ID); ok {
 		return api.Errorf(api.CodeConflict, "deployment %s exists already", cmd.Deployment.ID)
 	}
-	if err := c.checkGates(a, r); err != nil {
+	if err := cmp.Or(c.checkCloning(a.Name), c.checkGates(a, r)); err != nil {
 		return err
 	}
 	if err := c.CheckHosts(a.Name, r.Services); err != nil {

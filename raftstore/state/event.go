@@ -48,6 +48,16 @@ func (v *View) Events() []*api.Event {
 	return out
 }
 
+// LastEvent returns the newest event of a type about an object; nil if none is kept.
+func (v *View) LastEvent(kind, object string) (last *api.Event) {
+	for _, e := range v.numberedEvents() {
+		if e.Type == kind && e.Object == object {
+			last = e
+		}
+	}
+	return last
+}
+
 // numberedEvents iterates over the events of both kinds with their keys, oldest first.
 func (v *View) numberedEvents() iter.Seq2[string, *api.Event] {
 	return func(yield func(string, *api.Event) bool) {

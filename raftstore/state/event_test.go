@@ -33,6 +33,8 @@ var byMachines = []Command{
 	SetRecoveryKey{}, BeginLife{}, NoteBucket{}, BeginComeback{}, NoteComeback{}, // see testdata/recovery.txt
 	StoreBackup{}, DropLeftovers{}, FailCertificate{}, SetChallenges{}, PutOrder{}, PutTicketKeys{},
 	GiveUpVolume{}, RevertVolume{}, DropGeneration{}, BeginRestore{}, FillVolume{}, EndRestore{}, // see volume_test.go
+	BeginClone{}, MoveClone{}, EndClone{}, DropClone{}, ClaimData{}, SettleData{}, CancelOperation{}, BeginOwnedRestore{},
+	RetryRestore{}, UseRestore{}, // see operation_test.go, and package e2e/bubble
 	PutRehearsal{}, RenewPerson{}, SweepLogins{},
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
 	ReportWireGuard{},

@@ -50,6 +50,7 @@ const (
 	FormatProjects     = 13 // a build records where its source is in git
 	FormatForgotten    = 13 // a revert can go to a standby that was the primary, which the servers had forgotten
 	formatWayBack      = 13 // a deployment backs up volumes before another image gets them
+	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 
 // Later returns the commands that were added after the first format, by format.
@@ -95,6 +96,10 @@ func Later() map[uint32][]Command {
 			CloseNetwork{}, PutTeam{}, RemoveTeam{}, MoveApp{},
 			BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{},
 			PutAuthorities{}, PutImportPassword{},
+		},
+		FormatOperations: {
+			BeginOwnedRestore{}, RetryRestore{}, UseRestore{}, ClaimData{}, SettleData{}, CancelOperation{},
+			BeginClone{}, MoveClone{}, EndClone{}, DropClone{},
 		},
 	}
 	maps.Copy(later, upcoming())
@@ -155,6 +160,14 @@ func (c *change) readable(s *api.Server) *api.Error {
 
 // Format returns the format of the rack.
 func (v *View) Format() uint32 { return v.format }
+
+// Stated returns a reason as a command or a record may have it: not at all in an older format.
+func (v *View) Stated(r api.Reason) api.Reason {
+	if v.format < FormatOperations {
+		return ""
+	}
+	return r
+}
 
 // saveFormat stores the format of the rack.
 func (c *change) saveFormat(format uint32) {

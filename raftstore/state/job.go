@@ -228,7 +228,7 @@ func (c *change) stopJob(id api.JobID, result api.JobStatus, cause string) {
 		if p, ok := c.Process(b.Process); ok && p.Live() {
 			c.retire(p, "cancelled with job "+string(id))
 		} else if !ok {
-			c.endBuild(EndBuild{Build: b.ID, Failure: "cancelled with job " + string(id)})
+			c.endBuild(c.CancelBuild(b.ID, "cancelled with job "+string(id)))
 		}
 	}
 	c.event("job.stopping", j.App, string(id), cause)

@@ -52,9 +52,16 @@ type Job struct {
 	// Took is the time of the tasks that have succeeded, in seconds.
 	Took float64 `json:"took,omitempty"`
 
-	// The change tx may write to the record, and with ownsLists to its slices.
-	tx        uint64
-	ownsLists bool
+	// Tried, Longest and Largest are as in api.JobInfo, for the tries that have ended.
+	Tried   []api.TaskTry `json:"tried,omitzero" since:"13"`
+	Longest api.TaskTry   `json:"longest,omitzero" since:"13"`
+	Largest api.TaskTry   `json:"largest,omitzero" since:"13"`
+	// Work is equal for jobs that were given the same command, image and variables; "" if they were given none.
+	Work string `json:"work,omitzero" since:"13"`
+
+	// The change tx may write to the record, with ownsLists to its lists of tasks, and with ownsTried to Tried.
+	tx                   uint64
+	ownsLists, ownsTried bool
 }
 
 // JobCounts has the counts of api.JobInfo.
@@ -64,6 +71,7 @@ type JobCounts struct {
 	Running     int `json:"running"`
 	Retried     int `json:"retried"`
 	Interrupted int `json:"interrupted"`
+	Killed      int `json:"killed,omitzero" since:"13"`
 }
 
 // Again is a task that waits for another process.
@@ -72,6 +80,8 @@ type Again struct {
 	Try         int       `json:"try"`
 	Interrupted int       `json:"interrupted,omitempty"`
 	At          time.Time `json:"at"`
+	// Node is where its last try has failed; "" if it has not.
+	Node api.NodeID `json:"node,omitzero" since:"13"`
 }
 
 // These limit the size of a record. No new task starts while againMax wait for another try, and a job stops when its
@@ -92,6 +102,37 @@ func (j *Job) Active() bool { return j.Status == api.JobWaiting || j.Status == a
 // due counts the tasks of Again whose pause is over.
 func (j *Job) due(now time.Time) int {
 	return sort.Search(len(j.Again), func(i int) bool { return j.Again[i].At.After(now) })
+}
+
+// retriesSeen is how many of the tasks that are due again a placement looks at.
+const retriesSeen = 64
+
+// Retries returns how many of the next tasks have failed before, and on which nodes.
+func (j *Job) Retries(now time.Time) (tasks int, nodes []api.NodeID) {
+	for _, a := range j.Again[:min(j.due(now), retriesSeen)] {
+		if a.Node == "" {
+			continue
+		}
+		tasks++
+		if !slices.Contains(nodes, a.Node) {
+			nodes = append(nodes, a.Node)
+		}
+	}
+	return tasks, nodes
+}
+
+// takeNext removes the task that starts next on a node. Of those that are due again, it prefers one that has not just
+// failed there.
+func (j *Job) takeNext(node api.NodeID, now time.Time) Again {
+	due := j.Again[:min(j.due(now), retriesSeen)]
+	if len(due) == 0 {
+		return Again{Task: j.Todo.Take(), Try: 1}
+	}
+	i := max(0, slices.IndexFunc(due, func(a Again) bool { return a.Node != node }))
+	next := due[i]
+	copy(due[1:], due[:i])
+	j.Again = j.Again[1:]
+	return next
 }
 
 // Ready counts the tasks that the rules of the job let start now. next is when a pause ends; zero for never.
@@ -166,7 +207,7 @@ func (v *View) JobNeeds(release api.ReleaseID, build api.BuildID) bool {
 
 // saveJob stores a job that is new, or comes from a snapshot.
 func (c *change) saveJob(j Job) {
-	j.tx, j.ownsLists = c.tx, false
+	j.tx, j.ownsLists, j.ownsTried = c.tx, false, false
 	put(c, &c.jobs, string(j.ID), &j)
 	c.indexJob(&j, true)
 }
@@ -194,7 +235,7 @@ func (c *change) ownJob(id api.JobID) *Job {
 	j, _ := c.Job(id)
 	if c.wrote = true; j.tx != c.tx {
 		j = new(*j)
-		j.tx, j.ownsLists = c.tx, false
+		j.tx, j.ownsLists, j.ownsTried = c.tx, false, false
 		put(c, &c.jobs, string(id), j)
 	}
 	return j

@@ -33,6 +33,23 @@ const (
 // Reserves returns what each task counts towards a quota.
 func (j *Job) Reserves() api.Reserved { return copiesOf(&j.Runs, j.Runs.Scale.Ask, 1) }
 
+// HeldJob returns what the tasks of a job must wait for; nil for nothing. They would only use up their tries while a
+// database is down, for whatever reason.
+func (v *View) HeldJob(j *Job) *api.Blocker {
+	if j.Build != "" || v.format < FormatOperations { // one with its own image has neither volumes nor links
+		return nil
+	}
+	if b := v.heldUser(api.OpJob, j.App, &j.Runs); b != nil {
+		return b
+	}
+	for _, r := range v.DataUsedBy(j.App, &j.Runs) {
+		if r.Resource != "" && v.Primary(r.Key()) == nil && !v.Unwanted(r) {
+			return &api.Blocker{Text: fmt.Sprintf("%s is down; see: slipway status -a %s", r.Name(), r.App)}
+		}
+	}
+	return nil
+}
+
 func (cmd StartTasks) changeJobs(c *change) *api.Error {
 	j, ok := c.Job(cmd.Job)
 	if !ok {
@@ -43,6 +60,9 @@ func (cmd StartTasks) changeJobs(c *change) *api.Error {
 	most = min(most, c.queueFits(q, j), c.Room(j.App).Fits(j.Reserves()))
 	if b, ok := c.Build(j.Build); most <= 0 || j.Build != "" && (!ok || b.Status != api.BuildComplete) {
 		return api.Errorf(api.CodeConflict, "job %s can start no task now", j.ID)
+	}
+	if b := c.HeldJob(j); b != nil {
+		return api.Errorf(api.CodeConflict, "job %s can start no task now: %s", j.ID, b.Text)
 	}
 	c.planned = cmd.Index
 	c.changes.Expect(len(cmd.On))
@@ -83,12 +103,7 @@ func (c *change) startTask(j *Job, q *api.Queue, on api.Assign) string {
 			return reason
 		}
 	}
-	next := Again{Try: 1}
-	if len(j.Again) > 0 && !j.Again[0].At.After(c.at) {
-		next, j.Again = j.Again[0], j.Again[1:]
-	} else {
-		next.Task = j.Todo.Take()
-	}
+	next := j.takeNext(n.ID, c.at)
 	p.Run = &api.RunSpec{Timeout: j.Spec.Timeout, Index: next.Task,
 		Task: &api.TaskRun{Job: j.ID, Try: next.Try, Interrupted: next.Interrupted, AtMostOnce: j.Spec.AtMostOnce}}
 	c.list(p, false)
@@ -106,12 +121,14 @@ func (c *change) endTask(p *api.Process) {
 	j, o := c.ownJob(p.Job()), &p.Observed
 	j.Counts.Running--
 	next := Again{Task: p.Run.Index, Try: p.Run.Task.Try, Interrupted: p.Run.Task.Interrupted, At: c.at}
-	exited := o.State == api.StateExited
+	exited, result := o.State == api.StateExited, api.TaskFailed
 	switch {
 	case exited && o.ExitCode == 0 && !o.Signalled && !o.OOM:
+		result = api.TaskSucceeded
 		j.Counts.Succeeded++
 		j.Took += max(0, c.at.Sub(p.Created).Seconds())
-	case interrupted(p):
+	case interrupted(p), c.lostItsDatabase(j, p):
+		result = api.TaskInterrupted
 		j.Counts.Interrupted++
 		next.Interrupted++
 		// A lost node may have started it, and so may one that had created its container when it was told to stop.
@@ -127,10 +144,61 @@ func (c *change) endTask(p *api.Process) {
 		j.Counts.Retried++
 		next.At = c.at.Add(min(pauseMax, pauseFirst<<min(next.Try-1, 6)))
 		next.Try++
+		if c.Format() >= FormatOperations {
+			next.Node = p.Node
+		}
 		j.runAgain(next)
 	}
+	c.noteTry(j, p, result)
 	if !j.Status.Ended() {
 		c.settleJob(j)
+	}
+}
+
+// lostItsDatabase reports whether a task that can run again has failed after the rack had stopped its database.
+func (c *change) lostItsDatabase(j *Job, p *api.Process) bool {
+	o := &p.Observed
+	return c.Format() >= FormatOperations && j.Build == "" && !j.Spec.AtMostOnce && !o.Signalled && !o.OOM &&
+		c.stoppedUnder(p, &j.Runs)
+}
+
+// triedKept is how many tries a job keeps at least. It keeps fewer than twice as many.
+const triedKept = 100
+
+// TryOf describes the try that a process is. now is for one that has not ended.
+func (v *View) TryOf(p *api.Process, result api.TaskResult, now time.Time) api.TaskTry {
+	o := &p.Observed
+	try := api.TaskTry{
+		Task: p.Run.Index, Try: p.Run.Task.Try, Process: p.ID, Node: v.NodeName(p.Node), Result: result, Exit: o.ExitCode,
+		Started: o.Started, PeakMemory: o.PeakMemory, Kills: int(o.Kills),
+	}
+	if !o.Started.IsZero() {
+		try.Took = max(0, cmp.Or(o.Finished, now).Sub(o.Started))
+	}
+	return try
+}
+
+// noteTry adds a try that has ended to the table of its job.
+func (c *change) noteTry(j *Job, p *api.Process, result api.TaskResult) {
+	if c.Format() < FormatOperations {
+		return
+	}
+	try := c.TryOf(p, result, c.at)
+	if !j.ownsTried {
+		j.Tried, j.ownsTried = slices.Clone(j.Tried), true
+	}
+	j.Tried = append(j.Tried, try)
+	if len(j.Tried) == 2*triedKept {
+		j.Tried = slices.Delete(j.Tried, 0, triedKept)
+	}
+	if try.Took > j.Longest.Took {
+		j.Longest = try
+	}
+	if try.PeakMemory > j.Largest.PeakMemory {
+		j.Largest = try
+	}
+	if try.Kills > 0 {
+		j.Counts.Killed++
 	}
 }
 
@@ -156,7 +224,11 @@ func (c *change) failTask(j *Job, p *api.Process, unknown bool) {
 	j.ownLists()
 	j.Failed.Add(p.Run.Index)
 	if j.Counts.Failed++; len(j.Failures) < failuresMax {
-		j.Failures = append(slices.Clip(j.Failures), failureOf(p, unknown))
+		f := failureOf(p, unknown)
+		if c.Format() >= FormatOperations {
+			f.Node = c.NodeName(p.Node)
+		}
+		j.Failures = append(slices.Clip(j.Failures), f)
 	}
 	switch most := j.Spec.MaxFailed; {
 	case most != nil && j.Counts.Failed > *most:

@@ -33,6 +33,8 @@ type ManagedResource struct {
 	Accepted bool      `json:",omitempty"`
 	// Sealed is its password, encrypted with the servers' keyring; empty for none.
 	Sealed []byte `json:",omitempty"`
+	// Reason is that of its Problem.
+	Reason api.Reason `json:",omitzero" since:"13"`
 	// Address is its URL without the password; "" until it is ready for the first time, at ReadyAt.
 	Address string    `json:",omitempty"`
 	ReadyAt time.Time `json:",omitzero"`
@@ -174,10 +176,11 @@ type (
 	// NoteResource records what AWS says about a resource, or why it refuses a call.
 	NoteResource struct {
 		ID       string
-		State    string `json:",omitempty"`
-		Problem  string `json:",omitempty"`
-		Accepted bool   `json:",omitempty"`            // the last call
-		Used     bool   `json:",omitempty" since:"10"` // a release in force has it, so it is no Spare any more
+		State    string     `json:",omitempty"`
+		Problem  string     `json:",omitempty"`
+		Reason   api.Reason `json:",omitzero" since:"13"`
+		Accepted bool       `json:",omitempty"`            // the last call
+		Used     bool       `json:",omitempty" since:"10"` // a release in force has it, so it is no Spare any more
 	}
 )
 
@@ -298,7 +301,7 @@ func (m MoveResource) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
 		one.Snapshot = ""
 	}
 	if m.From != m.To || m.NoSnapshot {
-		one.Since, one.Problem, one.ProblemSince, one.Asked = at, "", time.Time{}, time.Time{}
+		one.Since, one.Problem, one.Reason, one.ProblemSince, one.Asked = at, "", "", time.Time{}, time.Time{}
 	}
 	if one.Phase = m.To; m.Asks {
 		one.Asked, one.Accepted = at, false
@@ -386,6 +389,12 @@ func (n NoteResource) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
 	} else if one.Problem == "" {
 		one.ProblemSince = at
 	}
+	switch {
+	case n.Problem == "":
+		one.Reason = ""
+	case n.Problem != one.Problem:
+		one.Reason = n.Reason
+	}
 	one.Problem, one.Spare = n.Problem, one.Spare && !n.Used
 	if n.State != "" {
 		one.State = n.State
@@ -400,10 +409,9 @@ func (r *ManagedResource) Refused() bool {
 	return r.Phase == managed.Changing && !r.Accepted && r.Problem != ""
 }
 
-// Differs reports whether the problem of a resource is only that its options are not those of the manifest. Problems
-// that are answers or states of AWS begin with its name.
+// Differs reports whether the problem of a resource is only that its options are not those of the manifest.
 func (r *ManagedResource) Differs() bool {
-	return r.Phase == managed.Ready && r.Problem != "" && !strings.HasPrefix(r.Problem, "AWS ") &&
+	return r.Phase == managed.Ready && r.Problem != "" && !api.ReasonAWS.Explains(r.Reason, r.Problem) &&
 		r.State != ManagedLost && r.State != ManagedFull
 }
 

@@ -19,6 +19,8 @@ type ApplyPlan struct {
 	Assign  []api.Assign
 	Waiting map[api.ServiceKey]string // "" clears
 	Pending map[api.ProcessID]string  // why they have no node
+	// Reasons has those of the services in Waiting.
+	Reasons map[api.ServiceKey]api.Reason `json:",omitempty" since:"13"`
 }
 
 // Type is the name of the command in the log.
@@ -50,7 +52,7 @@ func (c *change) applyPlan(cmd ApplyPlan) *api.Error {
 	for _, k := range sortedKeys(cmd.Waiting) {
 		if s, ok := c.Service(k); ok && s.Waiting != cmd.Waiting[k] {
 			waiting := *s
-			waiting.Waiting = cmd.Waiting[k]
+			waiting.Waiting, waiting.Reason = cmd.Waiting[k], cmd.Reasons[k]
 			c.saveService(waiting)
 		}
 	}
@@ -131,7 +133,8 @@ func (c *change) placeCopy(g *placing, cp *api.Copy) string {
 	if _, exists := c.Process(cp.ID); exists {
 		return "exists already"
 	}
-	n, reason := c.takes(cp.Node, api.KindService, g.Ask, cp.Grant, g.kept && c.returns(g.home, cp.Node))
+	returns := g.kept && c.Returns(g.home, cp.Node, api.KindService)
+	n, reason := c.takes(cp.Node, api.KindService, g.Ask, cp.Grant, returns)
 	if reason != "" {
 		return reason
 	}
@@ -163,12 +166,17 @@ func (c *change) assign(a *api.Assign) string {
 			return reason
 		}
 	}
+	if b := c.HeldProcess(p); b != nil {
+		return b.Text
+	}
 	return c.placeProcess(*p, a.Node, a.Grant)
 }
 
 // placeProcess puts a process on a node that has room for it, or else returns the reason.
 func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) string {
-	n, reason := c.takes(node, p.Kind, p.Ask, grant, false)
+	spec, described := c.Spec(p.Release, p.Service)
+	returns := described && keepsVolumes(spec) && c.Returns(spec.HomeIn(p.App), node, p.Kind)
+	n, reason := c.takes(node, p.Kind, p.Ask, grant, returns)
 	if reason != "" {
 		return reason
 	}

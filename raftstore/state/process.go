@@ -156,8 +156,8 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	}
 	c.replaceProcess(p, &next)
 	c.noteVolumes(&p.Observed, &next)
-	if killed := status.Killed(); killed != "" && killed != p.Observed.Killed() && c.Format() >= FormatVolumes {
-		c.event("service.oom", p.App, p.Key().String(), string(p.ID)+": "+killed)
+	if status.KilledSince(&p.Observed) && c.Format() >= FormatVolumes {
+		c.event("service.oom", p.App, p.Key().String(), string(p.ID)+": "+status.Killed())
 	}
 	switch {
 	case c.unheard:

@@ -20,7 +20,7 @@ func (PutRehearsal) Type() string { return "put_rehearsal" }
 // Rehearsing returns a deployment whose rehearsal is in progress.
 func (v *View) Rehearsing(id api.DeploymentID) (*api.Deployment, bool) {
 	d, ok := v.Deployment(id)
-	if !ok || d.Rehearsal == nil || d.Rehearsal.Status != api.RehearsalRunning {
+	if !ok || d.Waiting || d.Rehearsal == nil || d.Rehearsal.Status != api.RehearsalRunning {
 		return nil, false
 	}
 	a, ok := v.App(d.App)

@@ -126,6 +126,9 @@ func (v *View) TargetRelease(a *api.App) api.ReleaseID {
 	if d, ok := v.Deployment(a.Deployment); ok {
 		switch d.Status {
 		case api.DeployRunning:
+			if d.Waiting && a.Release != "" { // it has not begun
+				return a.Release
+			}
 			return d.Release
 		case api.DeployRollingBack:
 			return d.Previous

@@ -28,6 +28,11 @@ func (v *View) Requests() iter.Seq2[api.RequestID, time.Time] {
 // Outcome returns the result of a write with a request ID.
 func (v *View) Outcome(id api.RequestID) (*Outcome, bool) { return v.requests.Get(string(id)) }
 
-func (c *change) saveOutcome(id api.RequestID, o Outcome) { put(c, &c.requests, string(id), &o) }
+func (c *change) saveOutcome(id api.RequestID, o Outcome) {
+	if o.Err != nil && c.Format() < FormatOperations {
+		o.Err = &api.Error{Code: o.Err.Code, Message: o.Err.Message, Err: o.Err.Err}
+	}
+	put(c, &c.requests, string(id), &o)
+}
 
 func (c *change) eraseOutcome(id api.RequestID) { drop(c, &c.requests, string(id)) }

@@ -112,6 +112,7 @@ func (c *change) stored() []stored {
 		plain(c, "recovery", &c.recovery),
 		plain(c, "leftover", &c.leftovers),
 		indexed("volume", c.volumes, c.saveVolume),
+		plain(c, "clone", &c.clones),
 		events(c, "audit", &c.audit),
 		events(c, "history", &c.history),
 	}

@@ -75,6 +75,7 @@ type (
 		Database
 		Standby int32
 		Problem string
+		Reason  api.Reason `json:",omitzero" since:"13"`
 	}
 )
 
@@ -159,7 +160,10 @@ func (cmd StartStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 		Generation: s.Number, Created: c.at, Cause: "a standby of " + r.Name(),
 	}
 	if last, ok := c.Process(s.Process); ok && Crashed(last) {
-		s.Failures, s.Problem = s.Failures+1, LastWords(last)
+		s.Failures, s.Problem, s.Reason = s.Failures+1, LastWords(last), ""
+		if last.Observed.ExitCode == api.ExitWasPrimary {
+			s.Reason = c.Stated(api.ReasonWasPrimary)
+		}
 	}
 	if s.Process != "" && s.Status == api.StandbyRewinding { // nobody knows how far it has come
 		s.Status = api.StandbyCloning
@@ -183,10 +187,10 @@ func (cmd SetStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 	}
 	switch {
 	case cmd.Status == api.StandbySync:
-		s.Status, s.Failures, s.Problem = cmd.Status, 0, ""
+		s.Status, s.Failures, s.Problem, s.Reason = cmd.Status, 0, "", ""
 		r.Replication.Revision++
 	case cmd.Status == api.StandbyLeaving && s.Status == api.StandbySync:
-		s.Status, s.Problem = cmd.Status, cmd.Reason
+		s.Status, s.Problem, s.Reason = cmd.Status, cmd.Reason, ""
 		r.Replication.Revision++
 		if !r.Replication.Safe || !hasSync(r) {
 			c.setSafe(r, false)
@@ -194,7 +198,7 @@ func (cmd SetStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 	case cmd.Status == api.StandbyBehind && s.Joining():
 		s.Status = cmd.Status
 	case cmd.Status == api.StandbyCloning && !s.Counts():
-		s.Status, s.Problem = cmd.Status, cmd.Reason
+		s.Status, s.Problem, s.Reason = cmd.Status, cmd.Reason, ""
 		c.retireOn(r, s.Generation, "it is cloned anew")
 	default:
 		return noStandby(r, cmd.Standby, "become "+string(cmd.Status))
@@ -252,7 +256,7 @@ func (cmd ConfirmStandbys) change(c *change, r *api.VolumeRecord) *api.Error {
 		c.replaceProcess(p, &open)
 		c.noteResumed(r)
 	}
-	x.Confirmed, x.Served, x.Problem = x.Revision, p.ID, ""
+	x.Confirmed, x.Served, x.Problem, x.Reason = x.Revision, p.ID, "", ""
 	return nil
 }
 
@@ -266,11 +270,12 @@ func (cmd DoubtStandbys) change(c *change, r *api.VolumeRecord) *api.Error {
 func (cmd NoteStandby) change(_ *change, r *api.VolumeRecord) *api.Error {
 	switch s := r.Standby(cmd.Standby); {
 	case cmd.Standby == 0:
-		r.Replication.Problem = cmd.Problem
+		r.Replication.Problem, r.Replication.Reason = cmd.Problem, cmd.Reason
 	case s == nil:
 		return noStandby(r, cmd.Standby, "have a problem")
 	default:
-		if s.Problem = cmd.Problem; s.Problem == "" {
+		s.Problem, s.Reason = cmd.Problem, cmd.Reason
+		if s.Problem == "" {
 			s.Failures = 0
 		}
 	}
@@ -316,7 +321,8 @@ func (c *change) resetStandbys(r *api.VolumeRecord, reason string) {
 	}
 	c.setSafe(r, false)
 	x := r.Replication
-	x.Revision, x.Primary, x.Served, x.Switch, x.Aborted, x.Problem = x.Revision+1, "", "", nil, time.Time{}, ""
+	x.Revision, x.Primary, x.Served, x.Switch, x.Aborted = x.Revision+1, "", "", nil, time.Time{}
+	x.Problem, x.Reason = "", ""
 }
 
 // standbys checks the roles of a database.

@@ -32,7 +32,7 @@ func (v *View) ForgottenOf(r *api.VolumeRecord) *Forgotten {
 		}
 		f.Next = append(f.Next, api.RevertCommand(r.App, r.Name(), s.Number))
 		return f
-	case s != nil || r.Replication != nil && r.Replication.Problem == api.ProblemForgotten:
+	case s != nil || r.Replication != nil && r.Replication.Has(api.ReasonRolesForgotten):
 		return &Forgotten{Cause: fmt.Sprintf(
 			"the servers have forgotten a change of roles of %s, and no copy that answers is its newest primary", r.Name())}
 	}
@@ -73,7 +73,8 @@ func (c *change) adoptNewest(r *api.VolumeRecord) {
 	r.Current = newest.Generation
 	r.Current.Since = c.at
 	c.setSafe(r, false)
-	x.Revision, x.Primary, x.Served, x.Switch, x.Aborted, x.Problem = x.Revision+1, "", "", nil, time.Time{}, ""
+	x.Revision, x.Primary, x.Served, x.Switch, x.Aborted = x.Revision+1, "", "", nil, time.Time{}
+	x.Problem, x.Reason = "", ""
 	if p, ok := c.Process(newest.Process); ok && p.Live() {
 		c.promote(r, p)
 	}

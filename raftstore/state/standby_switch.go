@@ -146,7 +146,7 @@ func (c *change) promote(r *api.VolumeRecord, p *api.Process) {
 	c.replaceProcess(p, &primary)
 	c.newPrimary(r, p.ID)
 	if s, err := c.service(r.Key()); err == nil {
-		s.Want, s.Waiting = []api.Want{{Release: p.Release, Count: 1}}, ""
+		s.Want, s.Waiting, s.Reason = []api.Want{{Release: p.Release, Count: 1}}, "", ""
 		c.saveService(s)
 	}
 }

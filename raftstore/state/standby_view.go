@@ -130,7 +130,7 @@ func (v *View) CopiesOf(r *api.VolumeRecord) *api.CopiesInfo {
 			one.Problem = "its node is down"
 		case p != nil && p.Live():
 			one.Process = p.ID
-		case p != nil && Crashed(p) && s.Problem != api.ProblemNewest:
+		case p != nil && Crashed(p) && !s.Has(api.ReasonNewestData):
 			one.Problem = LastWords(p)
 		default:
 			one.Problem = cmp.Or(one.Problem, "it does not run")

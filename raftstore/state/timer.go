@@ -79,6 +79,24 @@ func (v *View) TimerSpec(release api.ReleaseID, name api.TimerName) (*api.Timer,
 	return &r.Timers[i], true
 }
 
+// RunOf returns the ID of a process or a job of a timer that has not ended; "" for none.
+func (v *View) RunOf(app api.AppName, t *api.Timer) string {
+	for p := range v.LiveOf(api.ServiceKey{App: app, Service: t.Service}) {
+		if p.RunOf(t.Name) {
+			return string(p.ID)
+		}
+	}
+	if t.Job == "" {
+		return ""
+	}
+	for j := range v.JobsOpen() {
+		if j.App == app && j.Timer == t.Name {
+			return string(j.ID)
+		}
+	}
+	return ""
+}
+
 // runMax is the time limit for a run of a timer.
 const runMax = 24 * time.Hour
 

@@ -74,6 +74,7 @@ type View struct {
 	recovery     table.Table[*Recovery]         // one or none
 	leftovers    table.Table[*Leftover]         // keyed as backups
 	volumes      table.Table[*api.VolumeRecord] // by app/service/id
+	clones       table.Table[*Clone]            // by ID
 	audit        table.Table[*api.Event]        // of users; keyed by number, as history
 	history      table.Table[*api.Event]
 
@@ -109,6 +110,7 @@ type View struct {
 	backupsOpen   table.Table[string]          // being made or tried again
 	restoresOpen  table.Table[string]          // volumes
 	volumesBusy   table.Table[string]          // whose files are being backed up, restored or moved
+	unsettled     table.Table[string]          // volumes with an Unsettled operation
 	passwords     table.Table[string]          // volumes
 	// subnetsFrom is where the search for a free subnet starts: all before it are taken.
 	subnetsFrom netip.Prefix

@@ -68,6 +68,15 @@ func (v *View) Restores() iter.Seq[*api.VolumeRecord] {
 	return table.Joined(v.restoresOpen, "", v.volumes)
 }
 
+// ByID returns some records by their IDs.
+func ByID(records iter.Seq[*api.VolumeRecord]) map[api.VolumeID]*api.VolumeRecord {
+	all := map[api.VolumeID]*api.VolumeRecord{}
+	for r := range records {
+		all[r.ID] = r
+	}
+	return all
+}
+
 // saveVolume stores a record.
 func (c *change) saveVolume(r api.VolumeRecord) {
 	key := volumeKey(&r)
@@ -77,6 +86,8 @@ func (c *change) saveVolume(r api.VolumeRecord) {
 	if r.Replication != nil {
 		mark(&c.changes.Endpoints, r.Key()) // of its readers
 	}
+	unsettled, _ := Unsettled(&r)
+	set(c, &c.unsettled, unsettled != "", key, key)
 	set(c, &c.passwords, r.Password != nil, key, key)
 	c.markUsers(&r)
 }
@@ -94,6 +105,7 @@ func (c *change) eraseVolume(r *api.VolumeRecord) {
 	drop(c, &c.volumes, volumeKey(r))
 	drop(c, &c.restoresOpen, volumeKey(r))
 	drop(c, &c.volumesBusy, volumeKey(r))
+	drop(c, &c.unsettled, volumeKey(r))
 	drop(c, &c.passwords, volumeKey(r))
 	c.changes.MarkService(r.Key())
 }
@@ -272,7 +284,7 @@ func (c *change) noteVolumes(before *api.ProcessStatus, p *api.Process) {
 	o := &p.Observed
 	healthy := o.Health == api.HealthHealthy || !o.Healthy.IsZero()
 	progressed := !o.Started.IsZero() && (before.Started.IsZero() || healthy && before.Health != o.Health)
-	missing := o.State == api.StateFailed && o.Started.IsZero() && strings.Contains(o.Message, api.VolumeMissing)
+	missing := o.State == api.StateFailed && o.Started.IsZero() && o.LacksVolume()
 	if !progressed && !missing {
 		return
 	}

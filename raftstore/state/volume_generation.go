@@ -3,7 +3,6 @@ package state
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -31,6 +30,8 @@ type (
 		Volume     api.VolumeID
 		Generation int32
 		Processes  []api.ProcessID
+		// Early means that a user wants it gone before its time is over.
+		Early bool `json:",omitzero" since:"13"`
 	}
 )
 
@@ -99,23 +100,6 @@ func (c *change) volume(app api.AppName, id api.VolumeID) (api.VolumeRecord, *ap
 	return own, nil
 }
 
-// idle returns an error while a restore or a move of a volume is in progress.
-func idle(r *api.VolumeRecord) *api.Error {
-	if r.Moving() {
-		return api.Errorf(api.CodeConflict, "%s is moving to node %s; wait for that: slipway volumes -a %s", r.Name(),
-			r.Move.Into.NodeName, r.App)
-	}
-	if !r.Restoring() {
-		return nil
-	}
-	if up := r.Restore.Upgrade; up != nil {
-		return api.Errorf(api.CodeConflict, "%s is being upgraded to %s; wait for that: slipway volumes -a %s", r.Name(),
-			up.To.Image, r.App)
-	}
-	return api.Errorf(api.CodeConflict, "%s is being restored into %s; wait for that: slipway volumes -a %s",
-		r.Restore.Source(), r.Name(), r.App)
-}
-
 // nextGeneration returns a new generation of a record, without a node.
 func (c *change) nextGeneration(r *api.VolumeRecord, suffix string) api.Generation {
 	r.Generations++
@@ -157,7 +141,7 @@ func (c *change) giveUpVolume(cmd GiveUpVolume) *api.Error {
 	if err != nil {
 		return err
 	}
-	if err := idle(&r); err != nil {
+	if err := c.refusal(api.OpRevert, &r); err != nil {
 		return err
 	}
 	loss := c.LossOf(&r)
@@ -174,7 +158,7 @@ func (c *change) giveUpVolume(cmd GiveUpVolume) *api.Error {
 	r.Current.Used, r.Current.Missing = nil, time.Time{}
 	c.saveVolume(r)
 	for _, p := range c.listAt(&r) {
-		if !p.Live() && p.Kind == api.KindService && strings.Contains(p.Observed.Message, api.VolumeMissing) {
+		if !p.Live() && p.Kind == api.KindService && p.Observed.LacksVolume() {
 			c.eraseProcess(p) // or it would delay the next copy
 		}
 	}
@@ -193,7 +177,7 @@ func (c *change) revertVolume(cmd RevertVolume) *api.Error {
 		c.adoptNewest(&r)
 		return nil
 	}
-	if err := idle(&r); err != nil {
+	if err := c.refusal(api.OpRevert, &r); err != nil {
 		return err
 	}
 	i := slices.IndexFunc(r.Older, func(g api.Generation) bool { return g.Number == cmd.Generation && !g.Unfinished })
@@ -223,16 +207,36 @@ func (c *change) beginRevert(r *api.VolumeRecord, g api.Generation) *api.Error {
 	return nil
 }
 
+// NoDrop returns why an older generation must stay for now; nil if it may be deleted.
+func (v *View) NoDrop(r *api.VolumeRecord, g api.Generation) *api.Error {
+	if loss := v.LossOf(r); loss != nil && !g.Unfinished && !v.Removed(g.Node) {
+		return api.Errorf(api.CodeConflict, "generation %d of %s may be all that is left, so it stays: %s", g.Number,
+			r.Name(), loss.Cause)
+	}
+	for p := range v.ProcessesAt(r) {
+		if p.Live() && p.Node == g.Node && max(1, p.Generation) == g.Number {
+			return api.Errorf(api.CodeConflict, "process %s still runs on generation %d of %s; try again when it has ended",
+				p.ID, g.Number, r.Name()).Because(api.ReasonBusy)
+		}
+	}
+	return nil
+}
+
 func (c *change) dropGeneration(cmd DropGeneration) *api.Error {
 	r, err := c.volume(cmd.App, cmd.Volume)
 	if err != nil {
 		return err
 	}
 	i := slices.IndexFunc(r.Older, func(g api.Generation) bool { return g.Number == cmd.Generation })
-	if i < 0 || c.at.Before(r.Older[i].Until) {
+	if i < 0 || c.at.Before(r.Older[i].Until) && !cmd.Early {
 		return api.Errorf(api.CodeConflict, "generation %d of %s is in use, kept, or gone", cmd.Generation, r.Name())
 	}
 	g := r.Older[i]
+	if cmd.Early {
+		if err := c.NoDrop(&r, g); err != nil {
+			return err
+		}
+	}
 	cause := fmt.Sprintf("generation %d of %s, on node %s", g.Number, r.Key(), g.NodeName)
 	if !c.purgeAll(cmd.Processes, c.OwnDirectories(&r, g), cause+", is not kept any more") {
 		return api.Errorf(api.CodeConflict, "%s has changed", cause)

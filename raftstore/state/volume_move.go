@@ -39,6 +39,7 @@ type (
 		Generation int32
 		Size       api.Bytes
 		Failure    string
+		Reason     api.Reason `json:",omitzero" since:"13"`
 	}
 )
 
@@ -61,7 +62,7 @@ func (v *View) NoMove(r *api.VolumeRecord) *api.Error {
 	case loss != nil:
 		return api.Errorf(api.CodeConflict, "%s; see: slipway volumes -a %s", loss.Cause, r.App)
 	}
-	return idle(r)
+	return v.refusal(api.OpMove, r)
 }
 
 // MoveTarget returns the node that a move of a record goes to: the given one, or else the best one.
@@ -122,7 +123,8 @@ func (c *change) beginMove(cmd BeginMove) *api.Error {
 	if err != nil {
 		return err
 	}
-	move := &api.VolumeMove{Status: api.MoveRequested, From: r.Current.Node, Drain: cmd.Drain, Author: c.actor}
+	move := &api.VolumeMove{Status: api.MoveRequested, From: r.Current.Node, Drain: cmd.Drain, Author: c.actor,
+		Course: c.newCourse(cmd.Suffix)}
 	if r.Move != nil && r.Move.Status == api.MoveFailed {
 		move.Failures = r.Move.Failures + 1
 	}
@@ -174,8 +176,8 @@ func (c *change) pauseMove(cmd PauseMove) *api.Error {
 	if n, ok := c.Node(r.Move.From); ok && r.Move.Drain && !n.Draining {
 		return api.Errorf(api.CodeConflict, "the drain of node %s was ended", n.Name)
 	}
-	if why := c.NoPause(&r); why != "" {
-		return api.Errorf(api.CodeUnavailable, "%s", why)
+	if err := c.checkPause(&r); err != nil {
+		return err
 	}
 	if why := c.obstacle(&r); why != "" {
 		return api.Errorf(api.CodeConflict, "%s", why)
@@ -215,25 +217,12 @@ func (v *View) UsersOf(r *api.VolumeRecord) (users []*api.Process) {
 // Unwanted reports whether no copy should run on the volumes of a record now.
 func (v *View) Unwanted(r *api.VolumeRecord) bool { return len(v.wantedOn(r)) == 0 }
 
-// NoPause returns what must end before the copies that use a record are stopped; "" for nothing. Nobody starts a
-// one-off, timer or hook again, so these are not interrupted.
-func (v *View) NoPause(r *api.VolumeRecord) string {
-	if a, ok := v.App(r.App); ok {
-		if d, ok := v.Deployment(a.Deployment); ok && !d.Status.Ended() {
-			return fmt.Sprintf("deployment %s has not ended", d.ID)
-		}
+// checkPause returns an error with the code unavailable while the copies on a record must not be stopped.
+func (c *change) checkPause(r *api.VolumeRecord) *api.Error {
+	if b := c.NoPause(r); b != nil {
+		return api.Errorf(api.CodeUnavailable, "%s", b.Text).Because(api.ReasonBusy)
 	}
-	for _, p := range v.UsersOf(r) {
-		if p.Kind != api.KindService {
-			return fmt.Sprintf("process %s, a one-off, timer or hook, uses the volume", p.ID)
-		}
-	}
-	for _, b := range v.Backups(r.App, r.Service) {
-		if b.Status == api.BackupRunning && b.Digest == "" {
-			return fmt.Sprintf("backup %s is being made", b.ID)
-		}
-	}
-	return ""
+	return nil
 }
 
 // pause stores a record that is paused, and stops its copies.
@@ -252,6 +241,7 @@ func (c *change) endMove(cmd EndMove) *api.Error {
 	r.Move.Size = cmd.Size
 	switch why := c.obstacle(&r); {
 	case cmd.Failure != "":
+		amend(&r.Move.Course, because(cmd.Reason))
 		c.failMove(&r, cmd.Failure)
 	case r.Move.Status != api.MovePaused || len(c.UsersOf(&r)) > 0:
 		c.failMove(&r, "the service had not stopped")
@@ -287,10 +277,4 @@ func (c *change) noteResumed(r *api.VolumeRecord) {
 		r.Move = new(*m)
 		r.Move.Resumed = c.at
 	}
-}
-
-// returns reports whether a copy may start on a node that is cordoned or drains; see api.VolumeRecord.Returns.
-func (c *change) returns(k api.ServiceKey, node api.NodeID) bool {
-	return slices.ContainsFunc(c.RecordedVolumes(k),
-		func(r *api.VolumeRecord) bool { return r.Current.Node == node && r.Returns() })
 }

@@ -9,8 +9,42 @@ import (
 	"slipway/api"
 )
 
-// Data go to a node before any process does, so the scheduler cannot choose it. These rules make sure that it will
-// accept the copies that follow.
+// Data go to a node before any process does, and Apply must check that. These rules make sure that the scheduler will
+// accept the copies that follow. It makes the room for them, see Arrivals.
+
+// FreeOn returns what no process reserves on a node.
+func (v *View) FreeOn(n *api.Node) api.Amount { return n.Available().Sub(v.Used(n.ID).Amount) }
+
+// RoomOn returns what the scheduler can give a copy on a node: what is free, and what tasks have, which give way.
+func (v *View) RoomOn(n *api.Node) api.Amount {
+	room := v.FreeOn(n)
+	for p := range v.TransientOn(n.ID) {
+		if p.Kind == api.KindTask && v.format >= FormatOperations {
+			room = room.Add(p.Ask)
+		}
+	}
+	return room
+}
+
+// Arrivals returns the room that nodes need for copies whose data are on their way there, and for standbys that have
+// no process.
+func (v *View) Arrivals() (all []api.Arrival) {
+	if v.format < FormatOperations {
+		return nil
+	}
+	for r := range v.AllVolumes() {
+		if node := v.arrivesAt(r); node != "" && node != r.Current.Node {
+			ask, _ := v.need(r)
+			all = append(all, api.Arrival{Key: r.Key(), Node: node, Ask: ask})
+		}
+		for _, s := range r.Standbys {
+			if spec, ok := v.SpecFor(r.Key()); ok && v.CopiesWanted(r) > 0 && !v.InUse(r, s.Generation) {
+				all = append(all, api.Arrival{Key: r.Key(), Node: s.Node, Ask: spec.Scale.Ask})
+			}
+		}
+	}
+	return all
+}
 
 // need returns what the copies that use a record reserve together, and their services; none if these are not in the
 // manifest any more.
@@ -30,11 +64,11 @@ func (v *View) need(r *api.VolumeRecord) (all api.Amount, specs []*api.ServiceSp
 }
 
 // arrivesAt returns the node to which the data of a record are on their way; "" for none.
-func arrivesAt(r *api.VolumeRecord) api.NodeID {
+func (v *View) arrivesAt(r *api.VolumeRecord) api.NodeID {
 	switch {
 	case r.Moving() && !r.Move.Switch:
 		return r.Move.Into.Node
-	case r.RestoringFiles():
+	case r.RestoringFiles(), r.Restoring() && r.Restore.Filled && v.format >= FormatOperations:
 		return r.Restore.Into.Node
 	}
 	return ""
@@ -42,14 +76,16 @@ func arrivesAt(r *api.VolumeRecord) api.NodeID {
 
 // roomFor returns what a node has for the copies of a record, after those whose data are on their way to it.
 func (v *View) roomFor(r *api.VolumeRecord, n *api.Node) api.Amount {
-	room := n.Available().Sub(v.Used(n.ID).Amount)
+	room := v.RoomOn(n)
 	if n.ID == r.Current.Node {
 		for _, p := range v.UsersOf(r) {
-			room = room.Add(p.Ask)
+			if p.Kind != api.KindTask || v.format < FormatOperations { // or RoomOn has counted it
+				room = room.Add(p.Ask)
+			}
 		}
 	}
 	for other := range v.BusyVolumes() {
-		if other.ID != r.ID && arrivesAt(other) == n.ID && other.Current.Node != n.ID {
+		if other.ID != r.ID && v.arrivesAt(other) == n.ID && other.Current.Node != n.ID {
 			ask, _ := v.need(other)
 			room = room.Sub(ask)
 		}
@@ -65,7 +101,7 @@ func (v *View) Refusal(r *api.VolumeRecord, n *api.Node, size api.Bytes) string 
 	switch room := v.roomFor(r, n); {
 	case n.Status != api.NodeReady:
 		return "is down"
-	case !n.Eligible():
+	case !n.Eligible() && !v.Returns(r.Key(), n.ID, api.KindRun):
 		return "takes no new processes"
 	case n.ID != r.Current.Node && n.DiskAtLeast(api.DiskNearlyFull):
 		return "has a disk that is nearly full"
@@ -83,7 +119,7 @@ func (v *View) Refusal(r *api.VolumeRecord, n *api.Node, size api.Bytes) string 
 		return fmt.Sprintf("has %s of disk for it, not %s", max(0, room.Disk), ask.Disk)
 	case n.ID == r.Current.Node:
 		return ""
-	case v.Used(n.ID).Addresses >= n.Addresses():
+	case v.Used(n.ID).Addresses >= n.Addresses() && v.RoomOn(n) == v.FreeOn(n):
 		return "has no free address"
 	}
 	for _, spec := range specs {
@@ -121,7 +157,7 @@ func (v *View) lacks(spec *api.ServiceSpec, n *api.Node) string {
 // neighbours counts the other records of a service whose data are on a node that matches, or on their way there.
 func (v *View) neighbours(r *api.VolumeRecord, matches func(*api.Node) bool) (count int) {
 	for _, other := range v.VolumesOf(r.Key()) {
-		if n, ok := v.Node(cmp.Or(arrivesAt(other), other.Current.Node)); ok && other.ID != r.ID && matches(n) {
+		if n, ok := v.Node(cmp.Or(v.arrivesAt(other), other.Current.Node)); ok && other.ID != r.ID && matches(n) {
 			count++
 		}
 	}

@@ -30,13 +30,11 @@ type (
 		Volume     api.VolumeID
 		Generation int32
 		Failure    string
+		Reason     api.Reason `json:",omitzero" since:"13"`
 		// Notes say what an upgrade has left out.
 		Notes string `json:",omitempty"`
 	}
 )
-
-// RestoreInterrupted is the Failure of a restore that may succeed if it is begun again.
-const RestoreInterrupted = "the leader of the rack changed meanwhile"
 
 // Type names of the commands in the log.
 func (BeginRestore) Type() string { return "begin_restore" }
@@ -71,7 +69,7 @@ func (c *change) beginRestoreFrom(cmd BeginRestore, from api.AppName) *api.Error
 	if known := c.VolumesOf(cmd.Key); len(known) > 0 {
 		r = *known[0]
 	}
-	if err := idle(&r); err != nil {
+	if err := c.refusal(api.OpRestore, &r); err != nil {
 		return err
 	}
 	into := c.nextGeneration(&r, cmd.Suffix)
@@ -79,7 +77,8 @@ func (c *change) beginRestoreFrom(cmd BeginRestore, from api.AppName) *api.Error
 	if cmd.Point != nil {
 		into.Moment = cmd.Point.At
 	}
-	r.Restore = &api.Restore{Backup: cmd.Backup, Status: api.RestoreRunning, Into: into, Author: c.actor, Point: cmd.Point}
+	r.Restore = &api.Restore{Backup: cmd.Backup, Status: api.RestoreRunning, Into: into, Author: c.actor, Point: cmd.Point,
+		Course: c.newCourse(cmd.Suffix)}
 	c.saveVolume(r)
 	c.value = string(r.ID)
 	c.event("restore.started", r.App, r.Name(), fmt.Sprintf("%s into generation %d", into.Source(), into.Number))
@@ -128,19 +127,18 @@ func (c *change) endRestore(cmd EndRestore) *api.Error {
 	}
 	into := r.Restore.Into
 	p, filled := c.Process(r.Restore.Process)
-	switch n, ok := c.Node(into.Node); {
+	switch {
 	case cmd.Failure != "":
+		amend(&r.Restore.Course, because(cmd.Reason))
 		c.failRestore(&r, cmd.Failure)
 	case !filled || p.Observed.State != api.StateExited:
 		c.failRestore(&r, "the database that loaded the backup has not shut down")
-	case !ok || !n.Eligible():
+	case !c.keeps(into.Node):
 		c.failRestore(&r, fmt.Sprintf("node %s, where the backup was loaded, takes no processes now", into.NodeName))
-	case r.Restore.Set != "":
-		c.useTogether(&r)
 	case r.Restore.Upgrade != nil:
 		c.endUpgrade(&r, cmd.Notes)
 	default:
-		c.useRestored(&r)
+		c.useFilled(&r)
 	}
 	return nil
 }
@@ -167,19 +165,33 @@ func (c *change) failOneRestore(r *api.VolumeRecord, why string) {
 		c.restartDatabase(r, "its upgrade has failed")
 	}
 	r.Restore.Status, r.Restore.Message, r.Restore.Ended = api.RestoreFailed, why, c.at
-	if p, ok := c.Process(r.Restore.Process); ok && p.Live() {
-		c.retire(p, "the restore has failed")
-	}
-	if g := r.Restore.Into; g.Node != "" {
-		g.Until, g.Unfinished = c.at, true
-		r.Older = append(r.Older, g)
-	}
+	c.discardLoaded(r, "the restore has failed")
 	c.saveVolume(*r)
 	if r.Restore.Upgrade != nil {
 		c.event("upgrade.failed", r.App, r.Name(), why)
 		return
 	}
 	c.event("restore.failed", r.App, r.Name(), why)
+}
+
+// discardLoaded stops the process that fills a generation, and lets the generation be deleted.
+func (c *change) discardLoaded(r *api.VolumeRecord, reason string) {
+	if p, ok := c.Process(r.Restore.Process); ok && p.Live() {
+		c.retire(p, reason)
+	}
+	if g := r.Restore.Into; g.Node != "" {
+		g.Until, g.Unfinished = c.at, true
+		r.Older = append(r.Older, g)
+	}
+}
+
+// Interrupted reports whether a restore has failed because the leader changed, so that another may succeed.
+func Interrupted(r *api.Restore) bool {
+	var stated api.Reason
+	if r.Course != nil {
+		stated = r.Course.Reason
+	}
+	return api.ReasonInterrupted.Explains(stated, r.Message)
 }
 
 // takeVolumes removes the records of a deleted app, and returns them.

@@ -42,6 +42,7 @@ type (
 		Volume  api.VolumeID
 		Into    string
 		Failure string
+		Reason  api.Reason `json:",omitzero" since:"13"`
 	}
 )
 
@@ -89,7 +90,7 @@ func (c *change) beginFileRestore(cmd BeginFileRestore) *api.Error {
 	if err != nil {
 		return err
 	}
-	if err := idle(&r); err != nil {
+	if err := c.refusal(api.OpRestore, &r); err != nil {
 		return err
 	}
 	r.Shared = union(r.Shared, c.sharedAt(r.Key()))
@@ -103,7 +104,8 @@ func (c *change) beginFileRestore(cmd BeginFileRestore) *api.Error {
 		return err
 	}
 	r.Restore = &api.Restore{Backup: b.ID, Status: api.RestoreRunning, Into: into, Author: c.actor,
-		Files: &api.FileRestore{App: from.App, Volume: from.ID, Newest: cmd.Backup == "", Path: cmd.Path}}
+		Course: c.newCourse(cmd.Suffix),
+		Files:  &api.FileRestore{App: from.App, Volume: from.ID, Newest: cmd.Backup == "", Path: cmd.Path}}
 	c.saveVolume(r)
 	c.value = string(r.ID)
 	c.event("restore.started", r.App, r.Name(), what)
@@ -201,7 +203,8 @@ func (v *View) RestoreNode(r *api.VolumeRecord) (node api.NodeID, whyNot string)
 	if r.Restore.Files.Path != "" || b == nil {
 		return r.Current.Node, ""
 	}
-	if n, ok := v.Node(r.Current.Node); ok && r.Current.Missing.IsZero() && v.Refusal(r, n, b.Size) == "" {
+	if n, ok := v.Node(r.Current.Node); ok && n.Eligible() && r.Current.Missing.IsZero() &&
+		v.Refusal(r, n, b.Size) == "" {
 		return n.ID, ""
 	}
 	node, whyNot = v.OtherNode(r, b.Size)
@@ -239,8 +242,8 @@ func (c *change) pauseFileRestore(cmd PauseFileRestore) *api.Error {
 	if err != nil {
 		return err
 	}
-	if why := c.NoPause(&r); why != "" {
-		return api.Errorf(api.CodeUnavailable, "%s", why)
+	if err := c.checkPause(&r); err != nil {
+		return err
 	}
 	r.Restore.Files.Stopped = cmp.Or(r.Restore.Files.Stopped, c.at)
 	c.pause(&r)
@@ -253,19 +256,18 @@ func (c *change) endFileRestore(cmd EndFileRestore) *api.Error {
 		return err
 	}
 	into := r.Restore.Into
-	switch n, ok := c.Node(into.Node); {
+	switch {
 	case cmd.Failure != "":
+		amend(&r.Restore.Course, because(cmd.Reason))
 		c.failRestore(&r, cmd.Failure)
 	case r.Restore.Files.Path != "":
 		r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
 		c.event("restore.done", r.App, r.Name(), fmt.Sprintf("%q of backup %s", r.Restore.Files.Path, r.Restore.Backup))
 		c.saveVolume(r)
-	case !ok || !n.Eligible():
+	case !c.keeps(into.Node):
 		c.failRestore(&r, fmt.Sprintf("node %s, where the backup was unpacked, takes no processes now", into.NodeName))
-	case r.Restore.Set != "":
-		c.useTogether(&r)
 	default:
-		c.useRestored(&r)
+		c.useFilled(&r)
 	}
 	return nil
 }

@@ -110,13 +110,10 @@ func (c *change) beginUpgrade(cmd BeginUpgrade) *api.Error {
 	if err != nil {
 		return err
 	}
-	if err := idle(&r); err != nil {
+	if err := c.refusal(api.OpUpgrade, &r); err != nil {
 		return err
 	}
 	a, _ := c.App(r.App)
-	if d, ok := c.Deployment(a.Deployment); ok && !d.Status.Ended() {
-		return api.Errorf(api.CodeConflict, "app %s is being deployed; wait for that: slipway why -a %s", a.Name, a.Name)
-	}
 	if len(cmd.Build.Services) != 1 || cmd.Build.App != r.App {
 		return api.Errorf(api.CodeInvalid, "the build of an upgrade has one service of its app")
 	}
@@ -129,7 +126,8 @@ func (c *change) beginUpgrade(cmd BeginUpgrade) *api.Error {
 	}
 	into := c.nextGeneration(&r, cmd.Suffix)
 	into.Used = KeptVolumes(spec, 1)
-	r.Restore = &api.Restore{Status: api.RestoreRunning, Into: into, Author: c.actor, Upgrade: up}
+	r.Restore = &api.Restore{Status: api.RestoreRunning, Into: into, Author: c.actor, Upgrade: up,
+		Course: c.newCourse(cmd.Suffix)}
 	c.saveVolume(r)
 	c.value = string(r.ID)
 	c.event("upgrade.started", r.App, r.Name(), fmt.Sprintf("from %s to %s", up.From, up.To.Image))
@@ -143,6 +141,9 @@ func (c *change) pauseDatabase(cmd PauseDatabase) *api.Error {
 	}
 	if r.Restore.Upgrade == nil {
 		return api.Errorf(api.CodeConflict, "generation %d of %s is not for an upgrade", cmd.Generation, r.Name())
+	}
+	if err := c.checkPause(&r); err != nil {
+		return err
 	}
 	if r.Switching() {
 		return api.Errorf(api.CodeConflict, "a standby of %s takes over just now; try again", r.Name())

@@ -63,7 +63,8 @@ func startError(id api.ProcessID, err error) error {
 	case strings.Contains(text, "/proc/sys/"):
 		return api.Errorf(api.CodeInvalid, "container %s: the kernel refuses one of its sysctls: %s", id, reasonOf(err))
 	case slices.ContainsFunc(neverRuns, func(sign string) bool { return strings.Contains(text, sign) }):
-		return api.Errorf(api.CodeInvalid, "container %s: the command cannot be run: %s", id, reasonOf(err))
+		return api.Errorf(api.CodeInvalid, "container %s: the command cannot be run: %s", id, reasonOf(err)).
+			Because(api.ReasonCannotRun)
 	}
 	return fmt.Errorf("container %s: %w", id, classify(err))
 }

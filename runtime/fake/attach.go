@@ -232,7 +232,7 @@ func (e *Engine) Exec(ctx context.Context, id api.ProcessID, x runtime.ExecSpec)
 	ctx, cancel := x.Context(ctx)
 	defer cancel()
 	stdin := newPipe()
-	streams := Process{Stdin: stdin, Stdout: x.Streams.Stdout, Stderr: x.Streams.Stderr}
+	streams := Process{Container: id, Stdin: stdin, Stdout: x.Streams.Stdout, Stderr: x.Streams.Stderr}
 	feeding, fed := context.WithCancel(ctx)
 	defer fed()
 	go feed(feeding, stdin, x.Streams.Stdin)

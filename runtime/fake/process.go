@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"slipway/api"
 	"slipway/runtime"
 	"slipway/runtime/logfmt"
 )
@@ -16,12 +17,13 @@ type Program func(ctx context.Context, p *Process) int
 
 // Process is the environment of a program.
 type Process struct {
-	Args   []string
-	Env    []string // NAME=value
-	Dir    string   // the working directory
-	Stdin  io.Reader
-	Stdout io.Writer
-	Stderr io.Writer
+	Container api.ProcessID
+	Args      []string
+	Env       []string // NAME=value
+	Dir       string   // the working directory
+	Stdin     io.Reader
+	Stdout    io.Writer
+	Stderr    io.Writer
 	// Signals receives every signal except SIGKILL. A program that does not read it ignores all signals.
 	Signals <-chan syscall.Signal
 	// Sizes receives the initial size of the terminal and each new one. It is nil without a terminal.
@@ -114,7 +116,7 @@ func streamsOf(c *container) Process {
 	case c.log != nil:
 		p = Process{Stdin: emptyReader{}, Stdout: logWriter{c.log, logfmt.Stdout}, Stderr: logWriter{c.log, logfmt.Stderr}}
 	}
-	p.Mounts = c.spec.Mounts
+	p.Container, p.Mounts = c.spec.ID, c.spec.Mounts
 	if c.spec.TTY { // a terminal has one output
 		p.Stderr, p.Sizes = p.Stdout, c.sizes
 	}

@@ -128,6 +128,9 @@ func (r *Rack) RecordedVolumes(api.ServiceKey) []*api.VolumeRecord { return nil 
 // Sharers implements scheduler.State. Its services share no volumes.
 func (r *Rack) Sharers(api.ServiceKey) []*api.ServiceSpec { return nil }
 
+// Returns implements scheduler.State.
+func (r *Rack) Returns(api.ServiceKey, api.NodeID, api.Kind) bool { return false }
+
 // AddNode adds a node of the default pool.
 func (r *Rack) AddNode(id string, capacity api.Amount) *api.Node {
 	n := &api.Node{

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"slipway/api"
 	"slipway/scheduler"
@@ -227,7 +226,7 @@ func (w *question) apply(plan api.Plan) []api.NodeID {
 		}
 		w.o.end(p, api.StateExited, api.DesiredStop, s.Reason)
 		touched = append(touched, p.Node)
-		if strings.HasPrefix(s.Reason, scheduler.MakesRoom) && p.Kind == api.KindService {
+		if plan.Evicted[p.ID] && p.Kind == api.KindService {
 			w.keys[p.Key()] = true
 			w.result(p.Key()).Preempted++
 		}

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"slipway/server/steps/alerts"
+	"slipway/server/term"
 )
 
 // asksMax is how many queries run at the same time. Each asks all nodes.
@@ -54,7 +55,7 @@ func (r *Runner) ask(ctx context.Context, before map[alerts.Question]alerts.Stre
 		}
 	}
 	for _, cmd := range cmds {
-		if err := r.propose(ctx, cmd); err != nil && ctx.Err() == nil {
+		if err := term.Unrefused(term.Try(ctx, r.Store, r.Now, cmd)); err != nil && ctx.Err() == nil {
 			r.Log.Warn("state of an alert not stored", "err", err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/alerts/channels"
 	"slipway/server/steps/alerts"
+	"slipway/server/term"
 )
 
 const (
@@ -79,7 +80,7 @@ func (p *postman) dispatch(ctx context.Context, sound bool) {
 func (p *postman) deliver(ctx context.Context, k api.ChannelKey, r *round) error {
 	for {
 		if r.noted != nil {
-			if err := p.propose(ctx, *r.noted); err != nil {
+			if err := term.Unrefused(term.Try(ctx, p.Store, p.Now, *r.noted)); err != nil {
 				return err
 			}
 			r.noted = nil

@@ -10,13 +10,8 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps/alerts"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-}
 
 // Secrets opens the secrets in the state.
 type Secrets interface {
@@ -27,7 +22,7 @@ type Secrets interface {
 
 // Config configures a Runner.
 type Config struct {
-	Store   Store
+	Store   term.Proposer
 	Secrets Secrets
 	// Troubles returns what is wrong now.
 	Troubles func(v *state.View) ([]api.Trouble, error)
@@ -52,14 +47,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	post := &postman{Runner: r, rounds: map[api.ChannelKey]*round{}}
 	defer post.busy.Wait()
 	var watch *alerts.Watch // nil while the rack has no channel
-	tick := time.NewTicker(alerts.Every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for range term.Ticks(ctx, alerts.Every) {
 		if !r.Store.View().HasChannels() {
 			watch = nil
 			continue
@@ -73,6 +61,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		}
 		post.dispatch(ctx, err == nil && watch.Settled())
 	}
+	return nil
 }
 
 // step looks at the troubles, and fills the outboxes.
@@ -84,7 +73,7 @@ func (r *Runner) step(ctx context.Context, watch *alerts.Watch) error {
 	}
 	watch.Look(troubles, r.Now())
 	for _, cmd := range alerts.Step(v, watch, r.values(v)) {
-		if err := r.propose(ctx, cmd); err != nil {
+		if err := term.Unrefused(term.Try(ctx, r.Store, r.Now, cmd)); err != nil {
 			return err
 		}
 	}
@@ -100,10 +89,4 @@ func (r *Runner) values(v *state.View) alerts.Values {
 		}
 		return values, err == nil
 	}
-}
-
-// propose proposes a command. If it is refused, somebody has changed its object, and the next look sees that.
-func (r *Runner) propose(ctx context.Context, cmd state.Command) error {
-	_, err := r.Store.Propose(ctx, state.Entry{At: r.Now(), Actor: "rack", Command: cmd})
-	return err
 }

@@ -14,6 +14,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/alerts/channels"
 	"slipway/server/steps/alerts"
+	"slipway/server/term"
 )
 
 // Test sends a message past the outbox. If it arrives, the channel has no problem any more.
@@ -32,7 +33,7 @@ func (r *Runner) Test(ctx context.Context, c *state.Channel, author string) erro
 	if err != nil || c.Problem == "" {
 		return err
 	}
-	return r.propose(ctx, state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version})
+	return term.Try(ctx, r.Store, r.Now, state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version})
 }
 
 // send makes one attempt. Its error has nothing secret.

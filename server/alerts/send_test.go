@@ -11,11 +11,12 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // fixed is a state that does not change, in which every channel has the same target.
 type fixed struct {
-	Store
+	term.Proposer
 	Secrets
 	view *state.View
 	url  string

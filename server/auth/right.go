@@ -189,6 +189,7 @@ func runRules() map[string]rule {
 		control + "ListVolumeRecords": read,
 		control + "GiveUpVolume":      deploy,
 		control + "RevertVolume":      deploy,
+		control + "PruneVolume":       deploy,
 		control + "UpgradeResource":   deploy,
 		control + "ChangePassword":    deploy, // and access to each app that uses the resource, see there
 
@@ -210,6 +211,12 @@ func runRules() map[string]rule {
 		control + "Scale":          deploy,
 		control + "UseCertificate": deploy,
 		control + "Restart":        deploy,
+
+		control + "BeginRestore":    deploy,                                 // and access to the app that has the backup, see there
+		control + "BeginClone":      {right: RightDeploy, createsApp: true}, // and access to the origin, see there
+		control + "ListOperations":  {right: RightRead, allApps: true},
+		control + "GetOperation":    {right: RightRead, allApps: true},
+		control + "CancelOperation": {right: RightDeploy, extraRight: rackRight},
 
 		control + "ListTroubles":  {right: RightRead, allApps: true},
 		control + "ListChannels":  {right: RightDeploy, allApps: true},

@@ -20,7 +20,7 @@ import (
 const (
 	// bodyMax limits a form without files. A megabyte of variables is three when it is encoded.
 	bodyMax = 4 << 20
-	// actMax is how long an action may take. It goes on if the browser leaves: a restore waits for a backup first.
+	// actMax is how long an action may take. It goes on if the browser leaves: a source can be large.
 	actMax = 2 * time.Hour
 	// repeatMax is for how long a form that is sent again gets the answer of the first time. Later, and on other servers,
 	// its basis or its request ID keep it from having a second effect.
@@ -246,19 +246,4 @@ func (s *sentForms) once(key string, do func() try) try {
 	}
 	s.mu.Unlock()
 	return result()
-}
-
-// awaitEvery is how often an action looks whether its last step has ended.
-const awaitEvery = 250 * time.Millisecond
-
-// await calls look until it has no more to wait for.
-func (l *call) await(look func() (more bool, err error)) error {
-	for {
-		if more, err := look(); !more || err != nil {
-			return err
-		}
-		if !pause(l, awaitEvery) {
-			return api.Errorf(api.CodeConflict, "the console has waited for %s, and gives up; use the command below", actMax)
-		}
-	}
 }

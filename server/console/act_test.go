@@ -93,9 +93,8 @@ func TestAnOvertakenFormIsRefused(t *testing.T) {
 	refused := u.post(address, fields)
 	answers(t, refused, http.StatusConflict)
 	calls(t, f)
-	f.meanwhile = 1 // during the backup
-	answers(t, u.post(address, filled(refused, url.Values{"confirm": {"database"}, "save": {"on"}})), http.StatusConflict)
-	calls(t, f, "PrepareRestore")
+	answers(t, u.post(address, filled(refused, url.Values{"confirm": {"database"}, "save": {"on"}})), http.StatusSeeOther)
+	calls(t, f, "BeginRestore")
 }
 
 // TestAFormThatOvertakesItselfHasOneEffect: its first answer was lost, and another server gets it again.

@@ -78,14 +78,16 @@ func showApp(l *call) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	wrong, err := l.wrong(l.app())
-	if err != nil {
+	wrong, err1 := l.wrong(l.app())
+	doing, err2 := l.operations()
+	if err := firstError(err1, err2); err != nil {
 		return nil, err
 	}
 	last := deployments[:min(len(deployments), 6)]
 	return &page{Title: string(app.Name), Tab: "app", Parts: []part{
 		{ID: "app-head", Data: l.appHead(wrong.states(app)[0], numbers, deployments, services)},
 		{ID: "troubles", Data: wrong},
+		{ID: "operations", Data: doing},
 		{ID: "services", Data: map[string]any{"App": app.Name, "Services": services, "Deploys": l.deploys(), "Wrong": wrong}},
 		{ID: "load", Data: l.graphs(deployments, numbers)},
 		{ID: "others", Data: map[string]any{"App": app.Name, "Others": others}},

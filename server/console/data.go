@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -120,6 +119,3 @@ func downloadBackup(l *call, w http.ResponseWriter) error {
 	attach(w, fmt.Sprintf("%s-%s-%s.dump", b.App, b.Resource, b.Created.UTC().Format("20060102-150405")))
 	return l.rack.ReadBackup(l, l.app(), b.ID, w)
 }
-
-// errNoData means that an app has neither a database nor a volume.
-var errNoData = errors.New("it has no data")

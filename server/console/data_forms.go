@@ -2,8 +2,6 @@ package console
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -66,7 +64,6 @@ func askRestore(l *call) (*form, error) {
 			l.made(b.Created)) + keptADay,
 		Fields:  []field{{Name: "save", Label: "Back up the present data first", Kind: "checkbox", Value: "on"}},
 		Command: l.command("resources restore %s %s", b.Resource, b.ID),
-		Busy:    "The restore begins after the backup, also if you leave this page.",
 	})
 	if b.Message != "" {
 		f.Warnings = append(f.Warnings, "About this backup: "+b.Message)
@@ -74,40 +71,30 @@ func askRestore(l *call) (*form, error) {
 	if b.Partial() {
 		f.Warnings = append(f.Warnings, "Other databases and roles will not be there: "+api.BackupPartial+".")
 	}
-	f.do = func() (o outcome, err error) {
-		o.Says = fmt.Sprintf("The restore of %s has begun.", b.Resource)
-		if l.checked("save") {
-			saved, err := l.saveFirst(b)
-			if err != nil {
-				return o, err
-			}
-			if !saved {
-				o.Says += " The present data could not be backed up first."
-			}
-		}
-		if now, err := l.databaseBasis(b.Resource); err != nil || now != f.Basis { // a backup takes a while
-			return o, firstError(err, l.overtaken())
-		}
-		_, err = l.rack.StartRestore(l, l.app(), b.ID, b.Resource)
-		return o, err
+	f.do = func() (outcome, error) {
+		asked := client.RestoreRequest{Backup: b.ID, Resource: b.Resource, Save: l.checked("save")}
+		return l.restore(fmt.Sprintf("The restore of %s has begun.", b.Resource), asked, func() error {
+			_, err := l.rack.StartRestore(l, l.app(), b.ID, b.Resource)
+			return err
+		})
 	}
 	f.Basis, err = l.databaseBasis(b.Resource)
 	return f, err
 }
 
-// saveFirst backs up the data that a restore replaces, if that is possible: a sick database is what restores are for.
-func (l *call) saveFirst(chosen *api.Backup) (saved bool, err error) {
-	begun, err := l.rack.PrepareRestore(l, l.app(), chosen.ID, chosen.Resource)
-	if err != nil || begun.ID == "" {
-		return false, err
+// restore begins a restore. older does that in a rack whose upgrade is not finished, which makes no backup first.
+func (l *call) restore(begun string, r client.RestoreRequest, older func() error) (outcome, error) {
+	op, err := l.rack.BeginRestore(l, l.app(), r)
+	switch {
+	case client.WithoutOperations(err) && r.Save:
+		err = api.Errorf(api.CodeConflict, "nothing was restored: until its upgrade is finished, the rack makes no backup "+
+			"first; make one yourself and clear the box, or use the command below")
+	case client.WithoutOperations(err):
+		err = older()
+	case op.Message != "":
+		begun += " But " + op.Message + "."
 	}
-	err = l.await(func() (bool, error) {
-		all, err := l.rack.Backups(l, l.app())
-		i := slices.IndexFunc(all, func(b api.Backup) bool { return b.ID == begun.ID })
-		saved = i >= 0 && all[i].Status.Kept()
-		return i >= 0 && all[i].Status == api.BackupRunning, err
-	})
-	return saved, err
+	return said(begun, err)
 }
 
 // askRestoreTime restores Postgres to a moment of its archive.
@@ -193,8 +180,11 @@ func askRestoreVolume(l *call) (*form, error) {
 			l.made(b.Created)) + keptADay,
 		Command: l.command("volumes restore %s %s", r.ID, b.ID), Basis: generations(*r),
 		do: func() (outcome, error) {
-			_, err := l.rack.RestoreVolume(l, l.app(), client.VolumeRestore{Volume: r.ID, Backup: b.ID})
-			return said(fmt.Sprintf("The restore of the volumes of %s has begun.", r.Name()), err)
+			asked := client.RestoreRequest{Volume: r.ID, Backup: b.ID}
+			return l.restore(fmt.Sprintf("The restore of the volumes of %s has begun.", r.Name()), asked, func() error {
+				_, err := l.rack.RestoreVolume(l, l.app(), client.VolumeRestore{Volume: r.ID, Backup: b.ID})
+				return err
+			})
 		},
 	})
 	if b.Message != "" {
@@ -236,43 +226,6 @@ func askBackUpApp(l *call) (*form, error) {
 	}), nil
 }
 
-// backUpApp makes a backup of the whole app, and waits for its end.
-func (l *call) backUpApp(set api.BackupSet) (api.AppBackup, error) {
-	b, err := l.rack.BackUpApp(l, l.app(), set)
-	if api.CodeOf(err) == api.CodeNotFound {
-		return b, errNoData
-	}
-	if err != nil {
-		return b, err
-	}
-	err = l.await(func() (bool, error) {
-		all, err := l.rack.AppBackups(l, l.app())
-		if err != nil {
-			return false, err
-		}
-		now, err := find(all, "backup", string(b.ID), func(b *api.AppBackup) string { return string(b.ID) })
-		if err == nil {
-			b = *now
-		}
-		return b.Status == api.BackupRunning, err
-	})
-	if err == nil && !b.Status.Kept() {
-		err = api.Errorf(api.CodeConflict, "backup %s is %s: %s", b.ID, b.Status, problemsOf(&b))
-	}
-	return b, err
-}
-
-// problemsOf says what is wrong with the parts of a backup.
-func problemsOf(b *api.AppBackup) string {
-	var all []string
-	for i := range b.Members {
-		if p := &b.Members[i]; p.Message != "" {
-			all = append(all, p.Called()+": "+p.Message)
-		}
-	}
-	return strings.Join(all, "; ")
-}
-
 func askRestoreApp(l *call) (*form, error) {
 	all, err1 := l.rack.AppBackups(l, l.app())
 	records, err2 := l.rack.VolumeRecords(l, l.app())
@@ -286,25 +239,17 @@ func askRestoreApp(l *call) (*form, error) {
 			l.made(b.Created)) + keptADay,
 		Fields:  []field{{Name: "save", Label: "Back up the present data first", Kind: "checkbox", Value: "on"}},
 		Command: fmt.Sprintf("slipway apps restore %s --backup %s", l.app(), b.ID), Basis: generations(records...),
-		Busy: "The restore begins after the backup, also if you leave this page.",
 	})
 	for i := range b.Members {
 		p := &b.Members[i]
 		f.Items = append(f.Items, item{Tone: "warn", Word: "replace", Name: p.Called(), Says: p.Size.String()})
 	}
-	f.do = func() (o outcome, err error) {
-		if o.Says = "The restore has begun."; l.checked("save") {
-			if _, err := l.backUpApp(api.BackupSet{Before: b.ID}); unsure(err) {
-				return o, err
-			} else if err != nil { // a sick app is what restores are for
-				o.Says += " The present data could not be backed up first: " + err.Error()
-			}
-		}
-		if now, err := l.rack.VolumeRecords(l, l.app()); err != nil || generations(now...) != f.Basis {
-			return o, firstError(err, l.overtaken())
-		}
-		_, err = l.rack.RestoreApp(l, b, "")
-		return o, err
+	f.do = func() (outcome, error) {
+		asked := client.RestoreRequest{Backup: b.ID, Save: l.checked("save")}
+		return l.restore("The restore has begun.", asked, func() error {
+			_, err := l.rack.RestoreApp(l, b, "")
+			return err
+		})
 	}
 	return f, nil
 }

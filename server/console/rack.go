@@ -79,7 +79,8 @@ func showRack(l *call) (*page, error) {
 	info, err1 := l.rackInfo()
 	all, err2 := l.apps()
 	wrong, err3 := l.wrong("")
-	if err := firstError(err1, err2, err3); err != nil {
+	doing, err4 := l.operations()
+	if err := firstError(err1, err2, err3, err4); err != nil {
 		return nil, err
 	}
 	nodes := nodesPart{More: info.Nodes, Find: l.query("find")} // a few of very many say nothing
@@ -93,6 +94,7 @@ func showRack(l *call) (*page, error) {
 	return &page{Title: "Rack " + info.Name, Tab: "rack", Parts: []part{
 		{ID: "rack-head", Data: map[string]any{"Rack": info, "Deploys": l.deploys()}},
 		{ID: "troubles", Data: wrong},
+		{ID: "operations", Data: doing},
 		{ID: "apps", Data: map[string]any{"Apps": apps, "More": more, "Find": filter, "Deploys": l.deploys()}},
 		{ID: "nodes", Data: nodes},
 	}}, err

@@ -45,7 +45,6 @@ type fakeRack struct {
 	tokens    map[string]api.Token // by secret, if it has a guard
 	flatters  atomic.Bool          // it tells each of them that they are an admin
 	restores  atomic.Int32         // that others have made
-	meanwhile int32                // restores of others during a backup
 	asked     atomic.Pointer[api.LogQuery]
 
 	mu       sync.Mutex

@@ -89,6 +89,8 @@ func actions() map[string]action {
 		"apps/{app}/restart":  deployer(askRestart),
 		"apps/{app}/stop":     deployer(askStop),
 
+		"apps/{app}/operations/cancel": deployer(askCancelOperation),
+
 		"apps/{app}/approve":      deployer(askApprove),
 		"apps/{app}/reject":       deployer(askReject),
 		"apps/{app}/promote-from": deployer(askPromoteFrom),

@@ -134,7 +134,7 @@ func (l *call) ended(process api.ProcessID, code int, err error) ending {
 	if api.CodeOf(err) == api.CodeDenied {
 		return ending{Says: sentence(err), Denied: true}
 	}
-	if api.CodeOf(err) == api.CodeInvalid && strings.Contains(err.Error(), "cannot be run") {
+	if api.CodeOf(err) == api.CodeInvalid && api.HasReason(err, api.ReasonCannotRun) {
 		return ending{Says: fmt.Sprintf("The image of this process has no shell. You can copy its files to your computer: "+
 			"slipway cp %s:/PATH . -a %s. To get a shell here, build the image on a base that has one.", process, l.app())}
 	}

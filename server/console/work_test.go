@@ -92,10 +92,6 @@ func (f *fakeRack) CreateBuild(context.Context, *pb.CreateBuildRequest) (*pb.Doc
 	return pb.Doc(api.BuildInfo{ID: "B16"}), nil
 }
 
-func (f *fakeRack) CloneApp(context.Context, *pb.CloneAppRequest) (*pb.Document, error) {
-	return pb.Doc(api.BuildInfo{ID: "B17"}), nil
-}
-
 func (f *fakeRack) certificates() []api.Certificate {
 	return []api.Certificate{
 		{ID: "shop.example.com", Hosts: []string{"shop.example.com"}, Issuer: "Let's Encrypt R11", Automatic: true,
@@ -195,11 +191,6 @@ func (f *fakeRack) ListBackups(context.Context, *pb.AppRequest) (*pb.Documents, 
 	return pb.Docs(all), nil
 }
 
-func (f *fakeRack) PrepareRestore(context.Context, *pb.RestoreBackupRequest) (*pb.Document, error) {
-	f.restores.Add(f.meanwhile)
-	return pb.Doc(api.Backup{ID: "K3"}), nil
-}
-
 func (f *fakeRack) ReadBackup(_ *pb.ObjectRequest, stream grpc.ServerStreamingServer[pb.BuildChunk]) error {
 	if err := stream.Send(&pb.BuildChunk{Data: slices.Repeat([]byte("CREATE TABLE orders;\n"), 1000)}); err != nil || !f.silent {
 		return err
@@ -219,10 +210,6 @@ func (f *fakeRack) ListAppBackups(context.Context, *pb.AppRequest) (*pb.Document
 
 func (f *fakeRack) BackUpApp(context.Context, *pb.AppBackupRequest) (*pb.Document, error) {
 	return pb.Doc(f.appBackup()), nil
-}
-
-func (f *fakeRack) RestoreApp(context.Context, *pb.AppBackupRequest) (*pb.Documents, error) {
-	return pb.Docs([]api.VolumeRecord{f.records()[0].VolumeRecord}), nil
 }
 
 func (f *fakeRack) RunTimer(context.Context, *pb.ObjectRequest) (*pb.Documents, error) {

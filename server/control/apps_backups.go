@@ -44,14 +44,20 @@ func (s *Server) backUpApp(ctx context.Context, r *pb.AppBackupRequest) (b api.A
 		}
 		cmd.Set.Before = b.ID
 	}
-	databases, volumes := v.DataOf(a)
-	for range len(databases) + len(volumes) {
-		cmd.Parts = append(cmd.Parts, req.ids.Backup())
-	}
+	cmd.Parts = backupParts(v, a, req.ids)
 	if _, err := s.propose(ctx, req, "backup", cmd); err != nil {
 		return b, err
 	}
 	return findAppBackup(s.cfg.Store.View(), a.Name, string(cmd.Set.ID))
+}
+
+// backupParts returns an ID for each part of a backup of an app.
+func backupParts(v *state.View, a *api.App, ids *api.IDs) (parts []api.BackupID) {
+	databases, volumes := v.DataOf(a)
+	for range len(databases) + len(volumes) {
+		parts = append(parts, ids.Backup())
+	}
+	return parts
 }
 
 func checkOptionalName(kind, name string) error {
@@ -95,24 +101,30 @@ func (s *Server) restoreApp(ctx context.Context, r *pb.AppBackupRequest) (begun 
 	}
 	into := cmp.Or(api.AppName(r.GetClone()), a.Name)
 	if !s.cfg.Callers.Visible(ctx, into) {
-		return nil, api.Errorf(api.CodeDenied, "your token does not reach app %q; ask an admin for one that does", into)
+		return nil, notReached(into)
 	}
-	b, err := findAppBackup(v, a.Name, r.GetBackup())
+	req := s.request(ctx, r.GetRequestId())
+	cmd, err := appRestore(v, a.Name, into, r.GetBackup(), req.ids)
 	if err := cmp.Or(needGenerations(v), err); err != nil {
 		return nil, err
 	}
-	req := s.request(ctx, r.GetRequestId())
-	cmd := state.BeginAppRestore{App: into, From: a.Name, Backup: b.ID}
-	for range b.Members {
-		cmd.Suffixes = append(cmd.Suffixes, req.ids.Suffix())
-	}
-	if _, err := s.propose(ctx, req, "restore", cmd); err != nil {
+	if _, err := s.propose(ctx, req, "restore", *cmd); err != nil {
 		return nil, err
 	}
 	for _, record := range s.cfg.Store.View().Volumes(into) {
-		if record.Restore != nil && record.Restore.Set == b.ID {
+		if record.Restore != nil && record.Restore.Set == cmd.Backup {
 			begun = append(begun, record)
 		}
 	}
 	return begun, nil
+}
+
+// appRestore returns the command that restores a backup of a whole app, which has an ID or a name.
+func appRestore(v *state.View, from, into api.AppName, called string, ids *api.IDs) (*state.BeginAppRestore, error) {
+	b, err := findAppBackup(v, from, called)
+	cmd := &state.BeginAppRestore{App: into, From: from, Backup: b.ID}
+	for range b.Members {
+		cmd.Suffixes = append(cmd.Suffixes, ids.Suffix())
+	}
+	return cmd, err
 }

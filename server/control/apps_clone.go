@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -14,44 +15,17 @@ import (
 )
 
 // CloneApp creates an app with the environment and the build of the active release of another one. If that fails, it
-// leaves no app behind.
+// leaves no app behind. The caller does the rest; see BeginClone.
 func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Document, error) {
-	v, origin, err := s.readApp(ctx, r.GetOrigin())
-	if err == nil && !s.cfg.Callers.Visible(ctx, origin.Name) {
-		err = api.Errorf(api.CodeDenied, "your token does not reach app %q; ask an admin for one that does", origin.Name)
-	}
-	if err == nil {
-		err = api.CheckName("app", r.GetApp())
-	}
+	_, app, release, err := s.newClone(ctx, r)
 	if err != nil {
-		return nil, pb.Error(err)
-	}
-	expires, err := s.expiry(v, r.GetExpires())
-	if err != nil {
-		return nil, pb.Error(err)
-	}
-	release, _ := v.Release(origin.Release)
-	if release == nil || release.Build == "" {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
-			"app %s has no active release to clone; deploy it first: slipway deploy -a %s", origin.Name, origin.Name))
-	}
-	build, err := findBuild(v, origin, string(release.Build))
-	if err != nil {
-		return nil, pb.Error(err)
-	}
-	if s.cfg.Images == nil {
-		return nil, pb.Error(api.Errorf(api.CodeUnavailable, "this server has no images"))
-	}
-	app := api.App{Name: api.AppName(r.GetApp()), Origin: origin.Name, Expires: expires, Closed: origin.Closed,
-		Confined: origin.Confined || r.GetConfined()}
-	if app.Team, err = s.teamFor(ctx, v, app.Name, api.TeamName(r.GetTeam()), origin.Team); err != nil {
 		return nil, pb.Error(err)
 	}
 	req := s.request(ctx, r.GetRequestId())
 	if _, err := s.propose(ctx, req, "app", state.CreateApp{App: app}); err != nil {
 		return nil, pb.Error(err)
 	}
-	id, err := s.fillCopy(ctx, r, release, build)
+	id, err := s.fillCopy(ctx, app.Name, release, r.GetRequestId())
 	if err != nil {
 		_, undone := s.propose(context.WithoutCancel(ctx), req, "undo", state.DeleteApp{App: app.Name})
 		if undone != nil {
@@ -62,12 +36,43 @@ func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Docum
 	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(id)})
 }
 
-// fillCopy gives a new app the environment of a release, and its build with the images.
-func (s *Server) fillCopy(
-	ctx context.Context, r *pb.CloneAppRequest, release *api.Release, build *api.Build,
-) (api.BuildID, error) {
-	sized := &api.Release{App: api.AppName(r.GetApp()), Services: release.Services, Managed: release.Managed}
-	if err := s.cfg.Store.View().CheckQuota(sized); err != nil { // or the clone would stay, and could not be deployed
+// newClone checks a request, and returns the new app and the release of its origin.
+func (s *Server) newClone(
+	ctx context.Context, r *pb.CloneAppRequest,
+) (v *state.View, app api.App, release *api.Release, err error) {
+	v, origin, err := s.readApp(ctx, r.GetOrigin())
+	if err == nil && !s.cfg.Callers.Visible(ctx, origin.Name) {
+		err = notReached(origin.Name)
+	}
+	if err := cmp.Or(err, api.CheckName("app", r.GetApp())); err != nil {
+		return nil, app, nil, err
+	}
+	app = api.App{Name: api.AppName(r.GetApp()), Origin: origin.Name, Closed: origin.Closed,
+		Confined: origin.Confined || r.GetConfined()}
+	app.Expires, err = s.expiry(v, r.GetExpires())
+	release, _ = v.Release(origin.Release)
+	switch {
+	case err != nil:
+	case release == nil || release.Build == "":
+		err = api.Errorf(api.CodeConflict, "app %s has no active release to clone; deploy it first: slipway deploy -a %[1]s",
+			origin.Name)
+	case s.cfg.Images == nil:
+		err = api.Errorf(api.CodeUnavailable, "this server has no images")
+	default:
+		app.Team, err = s.teamFor(ctx, v, app.Name, api.TeamName(r.GetTeam()), origin.Team)
+	}
+	return v, app, release, err
+}
+
+// fillCopy gives a new app the environment of a release, and its build with the images. call is the request ID.
+func (s *Server) fillCopy(ctx context.Context, app api.AppName, release *api.Release, call string) (api.BuildID, error) {
+	v := s.cfg.Store.View()
+	build, ok := v.Build(release.Build)
+	if !ok {
+		return "", api.NotFound("build", string(release.Build), nil)
+	}
+	sized := &api.Release{App: app, Services: release.Services, Managed: release.Managed}
+	if err := v.CheckQuota(sized); err != nil { // or the clone would stay, and could not be deployed
 		return "", err
 	}
 	env, err := s.releaseEnv(release)
@@ -75,12 +80,11 @@ func (s *Server) fillCopy(
 		return "", err
 	}
 	if len(env) > 0 {
-		if _, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: r.GetApp(), Set: env, Replace: true,
-			RequestId: r.GetRequestId()}); err != nil {
+		if _, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: env, Replace: true, RequestId: call}); err != nil {
 			return "", pb.FromError(err)
 		}
 	}
-	return s.copyBuild(ctx, build, api.AppName(r.GetApp()), r.GetRequestId())
+	return s.copyBuild(ctx, build, app, call)
 }
 
 // copyBuild gives an app a build of another one, with the images.

@@ -72,18 +72,27 @@ func (s *Server) StartRestore(ctx context.Context, r *pb.RestoreBackupRequest) (
 }
 
 func (s *Server) startRestore(ctx context.Context, r *pb.RestoreBackupRequest) (*api.VolumeRecord, error) {
-	b, spec, err := s.restorable(ctx, r)
+	req := s.request(ctx, r.GetRequestId())
+	cmd, err := s.databaseRestore(ctx, r, req.ids)
 	if err := cmp.Or(needGenerations(s.cfg.Store.View()), err); err != nil {
 		return nil, err
 	}
-	req := s.request(ctx, r.GetRequestId())
-	res, err := s.propose(ctx, req, "restore", state.BeginRestore{
-		Key: api.ServiceKey{App: b.App, Service: spec.Name}, Backup: b.ID, Suffix: req.ids.Suffix(),
-	})
+	res, err := s.propose(ctx, req, "restore", *cmd)
 	if err != nil {
 		return nil, err
 	}
-	return findVolume(s.cfg.Store.View(), b.App, api.VolumeID(res.Value))
+	return findVolume(s.cfg.Store.View(), cmd.Key.App, api.VolumeID(res.Value))
+}
+
+// databaseRestore returns the command that restores the backup of a database.
+func (s *Server) databaseRestore(
+	ctx context.Context, r *pb.RestoreBackupRequest, ids *api.IDs,
+) (*state.BeginRestore, error) {
+	b, spec, err := s.restorable(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return &state.BeginRestore{Key: api.ServiceKey{App: b.App, Service: spec.Name}, Backup: b.ID, Suffix: ids.Suffix()}, nil
 }
 
 // RestoreBackup replaces the data of a resource with those of a backup, and waits until it runs with them.

@@ -319,7 +319,7 @@ func (s *Server) cancelBuild(
 // stopBuild cancels a build that has not ended.
 func (s *Server) stopBuild(ctx context.Context, v *state.View, b *api.Build, req request) error {
 	why := "cancelled by " + req.actor
-	var cmd state.Command = state.EndBuild{Build: b.ID, Failure: why}
+	var cmd state.Command = v.CancelBuild(b.ID, why)
 	if p, ok := v.Process(b.Process); ok && p.Live() { // the build ends with it
 		cmd = state.StopProcess{Process: p.ID, Reason: why}
 	}

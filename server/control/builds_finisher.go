@@ -4,83 +4,36 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
-// finishAgain is the wait before the finisher tries again after an error.
-const finishAgain = time.Second
-
-// finisher ends builds. Apps do not wait for one another: each has its own goroutine while it has builds to end.
-type finisher struct {
-	*Server
-	mu   sync.Mutex
-	busy map[api.AppName]bool
-	apps sync.WaitGroup
-}
-
 // RunFinisher turns every build whose process succeeded, or that was imported, into a release, until ctx ends. It
-// promotes the release if the build asks for that. Only the leader runs it. It is level-triggered: it finishes what an
-// earlier leader left half done.
+// promotes the release if the build asks for that. The builds of one app end one after the other.
 func (s *Server) RunFinisher(ctx context.Context) error {
-	f := &finisher{Server: s, busy: map[api.AppName]bool{}}
-	defer f.apps.Wait()
-	err := s.follow(ctx, s.cfg.Store.View(), func(v *state.View) (bool, error) {
-		f.startPending(ctx, v)
-		return true, nil
-	})
-	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
-		return nil
-	}
-	return err
-}
-
-// startPending starts a goroutine for each app that has something to finish.
-func (f *finisher) startPending(ctx context.Context, v *state.View) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for b := range v.BuildsOpen() {
-		if _, built := imagesOf(v, b); built && !f.busy[b.App] {
-			f.busy[b.App] = true
-			f.apps.Go(func() { f.app(ctx, b.App) })
-		}
-	}
-}
-
-// app finishes the builds of an app, one after the other.
-func (f *finisher) app(ctx context.Context, app api.AppName) {
-	for b, images := f.next(app); b != nil; b, images = f.next(app) {
-		err := f.finishBuild(ctx, b, images)
-		if err != nil && ctx.Err() == nil {
-			f.cfg.Log.Warn("build not ended yet", "app", app, "build", b.ID, "err", err)
-			select {
-			case <-ctx.Done():
-			case <-time.After(finishAgain):
+	term.Each(ctx, s.cfg.Store, term.Work[api.AppName, *api.Build]{
+		Wanted: func(v *state.View) map[api.AppName]*api.Build {
+			next := map[api.AppName]*api.Build{}
+			for b := range v.BuildsOpen() {
+				if _, built := imagesOf(v, b); built && next[b.App] == nil {
+					next[b.App] = b
+				}
 			}
-		}
-		if ctx.Err() != nil {
-			return
-		}
-	}
-}
-
-// next returns a build to finish and its images. If there is none, it returns nil, and look may start the app again.
-func (f *finisher) next(app api.AppName) (*api.Build, map[api.ServiceName]api.Image) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	v := f.cfg.Store.View() // not older than what look saw while the app was busy
-	for b := range v.BuildsOpen() {
-		if images, built := imagesOf(v, b); built && b.App == app {
-			return b, images
-		}
-	}
-	delete(f.busy, app)
-	return nil, nil
+			return next
+		},
+		Do: func(ctx context.Context, b *api.Build) error {
+			if images, built := imagesOf(s.cfg.Store.View(), b); built {
+				return s.finishBuild(ctx, b, images)
+			}
+			return nil
+		},
+		Failed: "build not ended yet", Log: s.cfg.Log,
+	})
+	return nil
 }
 
 // imagesOf returns the images of an open build, and whether it has made them.
@@ -171,15 +124,12 @@ func (s *Server) endBuild(ctx context.Context, b *api.Build, try string, end sta
 	if err != nil {
 		return err
 	}
-	res, err := s.cfg.Store.Propose(ctx, state.Entry{
+	_, err = term.Propose(ctx, s.cfg.Store, state.Entry{
 		Request: api.RequestID("finish/" + string(b.ID) + "/" + try), At: s.cfg.Now(), Actor: b.Author,
 		Reason: b.Reason, Command: cmd,
 	})
 	if err != nil {
 		return err
-	}
-	if res.Err != nil {
-		return res.Err
 	}
 	s.cfg.Log.Info("build ended", "app", b.App, "build", b.ID, "failure", end.Failure)
 	return nil

@@ -16,6 +16,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/edge/domains"
 	"slipway/server/git/githosts"
+	"slipway/server/term"
 )
 
 // Images is the part of the registry that exports and imports need.
@@ -69,13 +70,9 @@ type Members interface {
 
 // Store is the part of the replicated state that control needs.
 type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	// View returns the newest state that this server knows.
-	View() *state.View
+	term.Store
 	// Linearizable returns a state with every write that was acknowledged before the call.
 	Linearizable(ctx context.Context) (*state.View, error)
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
 	// Subscribe returns a view and all updates after it, until ctx ends.
 	Subscribe(ctx context.Context) (*state.View, <-chan raftstore.Update)
 }
@@ -144,6 +141,8 @@ type Config struct {
 	Objects Objects
 	Agents  Agents
 	Callers Callers
+	// As returns a context in which the rack acts for a caller, as a deployer of one app.
+	As func(ctx context.Context, actor string, app api.AppName) context.Context
 	// Scheduler answers questions about placement.
 	Scheduler Scheduler
 	// Rand returns a random number.

@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // developArgument is the build argument that says what the app returns to: a release, or one of the words below.
@@ -142,16 +143,10 @@ const (
 // endDevelopSessions ends sessions whose clients do not come back, until ctx ends. Only the leader runs it.
 func (s *Server) endDevelopSessions(ctx context.Context) error {
 	began := s.cfg.Now()
-	tick := time.NewTicker(developEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			s.checkDevelop(ctx, began)
-		}
+	for range term.Ticks(ctx, developEvery) {
+		s.checkDevelop(ctx, began)
 	}
+	return nil
 }
 
 // checkDevelop ends the sessions whose clients have been away for too long. A new leader gives every client time to

@@ -11,7 +11,6 @@
 // Streams have no state of their own: they follow the views of the store, and end with their call. The output of
 // processes comes from the agents through Agents and is never stored here.
 //
-// The leader runs these loops here. RunProposals takes proposals through their gates.
-// RunFinisher turns a successful build into a release. EndSessions ends the sessions
-// of developers and the moves of databases whose clients are gone. WatchTroubles remembers since when a trouble lasts.
+// Lead is the part of the leader's work that needs secrets or images: it turns builds into releases, takes proposals
+// through their gates, fills clones, and ends the sessions of clients that are gone.
 package control

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -51,8 +54,35 @@ func (s *Server) GetJob(ctx context.Context, r *pb.GetJobRequest) (*pb.Document,
 	if r.GetWaitMs() <= 0 || j.Status.Ended() {
 		info.SucceededTasks, info.FailedTasks, info.Failures = v.SucceededTasks(j).String(), j.Failed.String(), j.Failures
 		info.Estimate = jobs.Estimate(v, j, s.cfg.Now())
+		err = s.describeWork(ctx, v, j, &info)
 	}
-	return document(info, nil)
+	return document(info, err)
+}
+
+// runningShown limits the tries that run in the description of a job.
+const runningShown = 100
+
+// describeWork adds what a job runs, and where and how its tasks ran. A command that a caller gave may have secrets.
+func (s *Server) describeWork(ctx context.Context, v *state.View, j *state.Job, info *api.JobInfo) error {
+	info.Tried, info.Longest, info.Largest = slices.Clone(j.Tried), j.Longest, j.Largest
+	for p := range v.TasksOf(j) {
+		if len(info.Tried) < len(j.Tried)+runningShown {
+			info.Tried = append(info.Tried, v.TryOf(p, api.TaskRunning, s.cfg.Now()))
+		}
+	}
+	given, err := s.secrets.Job(j)
+	if err != nil {
+		return err
+	}
+	info.Given, info.Command = slices.Sorted(maps.Keys(given.Env)), s.manifestCommands(v, j.Release)[j.Runs.Name]
+	switch {
+	case len(given.Command) == 0:
+	case s.cfg.Callers.CanExec(ctx):
+		info.Command = strings.Join(given.Command, " ")
+	default:
+		info.Command = given.Command[0] + " (a deployer can see the arguments)"
+	}
+	return nil
 }
 
 // CancelJob stops a job.
@@ -121,7 +151,7 @@ func jobInfo(v *state.View, j *state.Job) api.JobInfo {
 		ID: j.ID, App: j.App, JobSpec: j.Spec, Status: j.Status, Cause: j.Cause, Wait: j.Wait, Release: j.Release,
 		Build: j.Build, Image: j.Runs.Image, Author: j.Author, Timer: j.Timer, After: j.After, Key: j.Key,
 		Created: j.Created, Started: j.Started, Ended: j.Ended, Succeeded: n.Succeeded, Failed: n.Failed,
-		Running: n.Running, Waiting: j.Waiting(), Retried: n.Retried, Interrupted: n.Interrupted,
+		Running: n.Running, Waiting: j.Waiting(), Retried: n.Retried, Interrupted: n.Interrupted, Killed: n.Killed,
 	}
 	info.CPU, info.Memory, info.Pool = j.Runs.Scale.Ask.CPU, j.Runs.Scale.Ask.Memory, j.Runs.PoolName()
 	if b, ok := v.Build(j.Build); ok && j.Active() && buildWaitingReason(v, b) != "" {

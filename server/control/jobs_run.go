@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -37,8 +38,11 @@ func (s *Server) runJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo,
 	if err != nil {
 		return nil, err
 	}
+	req, work := s.request(ctx, r.GetRequestId()), s.workOf(&asked)
 	if j, ok := v.JobByKey(a.Name, asked.Key); ok {
-		return new(jobInfo(v, j)), nil
+		info := jobInfo(v, j)
+		info.Existed = !v.Succeeded(req.commandID("job"))
+		return &info, checkSameJob(j, &asked, work)
 	}
 	if asked.After != "" {
 		before, err := findJob(v, a, string(asked.After))
@@ -47,7 +51,6 @@ func (s *Server) runJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo,
 		}
 		asked.After = before.ID
 	}
-	req := s.request(ctx, r.GetRequestId())
 	var cmd state.CreateJob
 	if id := req.ids.Job(); asked.Image != "" || asked.Source != "" {
 		cmd, err = s.jobWithImage(v, a, id, &asked, req)
@@ -59,6 +62,9 @@ func (s *Server) runJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo,
 	}
 	j := &cmd.Job
 	j.Author, j.After, j.Key = req.actor, asked.After, asked.Key
+	if v.Format() >= state.FormatOperations {
+		j.Work = work
+	}
 	given := api.JobSecrets{Command: asked.Command, Env: map[string]string{}}
 	maps.Copy(given.Env, asked.Env)
 	maps.Copy(given.Env, asked.Parameters)
@@ -66,6 +72,32 @@ func (s *Server) runJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo,
 		return nil, err
 	}
 	return s.changeJob(ctx, req, a, "", cmd)
+}
+
+// workOf returns state.Job.Work for a request. It is a keyed digest, because the values may be secrets.
+func (s *Server) workOf(r *api.JobRequest) string {
+	if len(r.Command)+len(r.Parameters)+len(r.Env)+len(r.Image) == 0 {
+		return ""
+	}
+	return s.secrets.keyring.Digest(pb.Marshal(
+		api.JobRequest{Image: r.Image, Command: r.Command, Parameters: r.Parameters, Env: r.Env}))
+}
+
+// checkSameJob refuses a request whose key a job has that does something else. What the request leaves out may differ.
+func checkSameJob(j *state.Job, r *api.JobRequest, work string) error {
+	var other string
+	switch {
+	case r.Name != "" && r.Name != j.Spec.Name:
+		other = "the name " + string(j.Spec.Name)
+	case r.Tasks != 0 && r.Tasks != j.Spec.Tasks:
+		other = fmt.Sprintf("%d tasks", j.Spec.Tasks)
+	case j.Work != "" && j.Work != work: // older jobs have none
+		other = "another command, image or variables"
+	default:
+		return nil
+	}
+	return api.Errorf(api.CodeConflict, "job %s has the key %q, and %s; use another key, or see: slipway jobs info %[1]s -a %[4]s",
+		j.ID, j.Key, other, j.App).Because(api.ReasonKeyTaken)
 }
 
 // Job opens what the caller gave to a job.
@@ -87,9 +119,9 @@ func checkJobRequest(r *api.JobRequest) error {
 		return invalid("a job has 1 to %d tasks, also at once; let each task do more", api.TasksMax)
 	case r.Tries < 0 || r.Tries > api.TriesMax:
 		return invalid("a task has 1 to %d tries, not %d", api.TriesMax, r.Tries)
-	case r.Timeout < 0 || r.Timeout > api.TaskTimeoutMax:
+	case r.Timeout != 0 && r.Timeout < time.Second || r.Timeout > api.TaskTimeoutMax:
 		return invalid("a timeout of %s is not within 1s and %s", r.Timeout, api.TaskTimeoutMax)
-	case r.Deadline < 0 || r.Deadline > 365*24*time.Hour:
+	case r.Deadline != 0 && r.Deadline < time.Second || r.Deadline > 365*24*time.Hour:
 		return invalid("a deadline of %s is not within 1s and a year", r.Deadline)
 	case r.GPUs < 0 || r.GPUs > jobGPUsMax:
 		return invalid("a task has at most %d GPUs, not %d", jobGPUsMax, r.GPUs)

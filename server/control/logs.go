@@ -135,7 +135,7 @@ func (l *logStream) next() error {
 		case f.GetExit() != nil:
 			return io.EOF
 		case f.GetFailure() != nil:
-			return &api.Error{Code: api.Code(f.GetFailure().GetCode()), Message: f.GetFailure().GetMessage()}
+			return f.GetFailure().Err()
 		case f.GetLines() != nil:
 			if l.lines, err = pb.Unmarshal[[]api.LogLine](f.GetLines()); err != nil {
 				return err

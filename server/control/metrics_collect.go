@@ -239,7 +239,7 @@ func (c *collector) fetch(
 		case err != nil:
 			return pb.FromError(err)
 		case f.GetFailure() != nil:
-			return &api.Error{Code: api.Code(f.GetFailure().GetCode()), Message: f.GetFailure().GetMessage()}
+			return f.GetFailure().Err()
 		case f.GetExit() != nil:
 			return nil
 		}

@@ -9,6 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/steps/operations"
 )
 
 // PlanDrain returns what a drain of a node would do to each process that the caller may see.
@@ -62,8 +63,11 @@ func (d *drainPlanner) volume(r *api.VolumeRecord) api.DrainVolume {
 	switch to, err := d.View.MoveTarget(r, ""); {
 	case r.Moving():
 		out.To = r.Move.Into.Node
+		if b := operations.Awaited(d.View, r); b != nil {
+			out.Reason = b.Text
+		}
 	case r.Restoring():
-		out.Reason = "a backup is being restored first"
+		out.Reason = d.View.Blocker(api.OpDrain, r).Text
 	case out.Reason == "" && err != nil:
 		out.Stays, out.Reason = true, err.Message
 	case err != nil || d.View.Format() < state.FormatVolumes:

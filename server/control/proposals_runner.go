@@ -2,14 +2,15 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // The pace of RunProposals: it looks at most so often, and at least so often while a proposal waits.
@@ -25,66 +26,57 @@ type gateWork func(ctx context.Context) error
 // leader runs it. All its progress is in the state, so it goes on where an earlier leader was. Apps do not wait for one
 // another, and no proposal waits for one whose step fails.
 func (s *Server) RunProposals(ctx context.Context) error {
-	var busy sync.Map
-	var working sync.WaitGroup
 	defer s.stalled.Clear()
-	defer working.Wait()
-	for v := s.cfg.Store.View(); ctx.Err() == nil; v = s.cfg.Store.View() {
-		due, waits := s.dueWork(v)
-		for app, steps := range due {
-			if _, taken := busy.LoadOrStore(app, true); taken {
-				continue
+	term.Each(ctx, s.cfg.Store, term.Work[api.AppName, api.AppName]{
+		Wanted: func(v *state.View) map[api.AppName]api.AppName {
+			apps := map[api.AppName]api.AppName{}
+			for app := range s.dueWork(v, "") {
+				apps[app] = app
 			}
-			working.Go(func() {
-				defer busy.Delete(app)
-				s.takeStep(ctx, app, steps)
-			})
+			return apps
+		},
+		Rest: proposalsRest, Do: s.advanceProposals, Failed: "proposal not advanced", Log: s.cfg.Log,
+	})
+	return nil
+}
+
+// advanceProposals takes the steps of the proposals of an app, until ctx ends or none succeeds.
+func (s *Server) advanceProposals(ctx context.Context, app api.AppName) error {
+	for ctx.Err() == nil {
+		v := s.cfg.Store.View()
+		if err := takeStep(ctx, s.dueWork(v, app)[app]); err != nil {
+			return err
 		}
-		if !waits {
-			if _, err := s.cfg.Store.Next(ctx, v.Index()); err != nil && ctx.Err() == nil {
-				return err
-			}
-			continue
-		}
-		if rest(ctx, proposalsRest); len(due) == 0 {
-			soon, cancel := context.WithTimeout(ctx, proposalsEvery)
-			_, _ = s.cfg.Store.Next(soon, v.Index()) // gates also open with time
-			cancel()
-		}
+		changed := func(now *state.View) bool { return now.Index() > v.Index() }
+		term.AwaitFor(ctx, s.cfg.Store, proposalsEvery, changed) // gates also open with time
+		term.Sleep(ctx, proposalsRest)
 	}
 	return nil
 }
 
-// takeStep takes the first of the steps of an app that succeeds. That one may outdate the others.
-func (s *Server) takeStep(ctx context.Context, app api.AppName, steps []gateWork) {
+// takeStep takes the first of some steps that succeeds. That one may outdate the others.
+func takeStep(ctx context.Context, steps []gateWork) (failed error) {
 	for _, step := range steps {
 		err := step(ctx)
-		if err == nil || ctx.Err() != nil {
-			return
+		if err == nil {
+			return nil
 		}
-		s.cfg.Log.Warn("proposal not advanced", "app", app, "err", err)
+		failed = errors.Join(failed, err)
 	}
-	rest(ctx, finishAgain)
+	return failed
 }
 
-func rest(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
-// dueWork returns the next step of each proposal that has one, by app, and whether anything waits at all.
-func (s *Server) dueWork(v *state.View) (due map[api.AppName][]gateWork, waits bool) {
-	due = map[api.AppName][]gateWork{}
-	add := func(app api.AppName, work gateWork) {
-		waits = true
-		if work != nil {
-			due[app] = append(due[app], work)
-		}
-	}
+// dueWork returns the apps with proposals that wait, or only one, each with the next step of those that have one.
+func (s *Server) dueWork(v *state.View, only api.AppName) map[api.AppName][]gateWork {
+	due := map[api.AppName][]gateWork{}
 	for p := range v.ProposalsWaiting() {
-		add(p.App, s.nextStep(v, p))
+		if only == "" {
+			due[p.App] = nil
+		} else if p.App == only {
+			if work := s.nextStep(v, p); work != nil {
+				due[only] = append(due[only], work)
+			}
+		}
 	}
 	for a := range v.AutomaticApps() {
 		from, ok := v.Staging(a)
@@ -96,10 +88,10 @@ func (s *Server) dueWork(v *state.View) (due map[api.AppName][]gateWork, waits b
 			continue
 		}
 		if _, err := promotable(v, from.Name); err == nil {
-			add(a.Name, func(ctx context.Context) error { return s.proposeAutomatically(ctx, v, a, b) })
+			due[a.Name] = append(due[a.Name], func(ctx context.Context) error { return s.proposeAutomatically(ctx, v, a, b) })
 		}
 	}
-	return due, waits
+	return due
 }
 
 // nextStep returns what a proposal needs now; nil if it only waits.
@@ -128,7 +120,7 @@ func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
 		return orFail(s.beginTest)
 	case closed[0].Name != api.GateBackup: // which is the last
 		return nil
-	case p.Backup == "" && backingUp(v, a.Name):
+	case p.Backup == "" && len(v.BackupsRunning(a.Name)) > 0:
 		return nil
 	case p.Backup == "":
 		return orFail(s.backUpFirst)
@@ -165,17 +157,8 @@ func (s *Server) rackGate(p *state.Proposal, withCause bool) []api.Gate {
 	return []api.Gate{{Name: api.GateRack, Text: fmt.Sprint("the rack cannot go on, and tries again: ", cause)}}
 }
 
-// backingUp reports whether a backup of some data of an app is in progress, beside which no other can begin.
-func backingUp(v *state.View, app api.AppName) bool {
-	return slices.ContainsFunc(v.Backups(app, ""), func(b *api.Backup) bool { return b.Status == api.BackupRunning }) ||
-		slices.ContainsFunc(v.Volumes(app), func(r *api.VolumeRecord) bool {
-			return slices.ContainsFunc(r.Backups, func(b api.VolumeBackup) bool { return b.Status == api.BackupRunning })
-		})
-}
-
 func (s *Server) proposeAsRack(ctx context.Context, cmd state.Command) error {
-	_, err := s.propose(ctx, request{actor: "rack"}, "", cmd)
-	return err
+	return term.Try(ctx, s.cfg.Store, s.cfg.Now, cmd)
 }
 
 // failOn ends a proposal because of an error, unless another attempt may succeed or the proposal has moved on.
@@ -226,10 +209,7 @@ func (s *Server) backUpFirst(ctx context.Context, v *state.View, a *api.App, p *
 	ids := api.NewIDs(s.cfg.Rand())
 	backup := state.BeginAppBackup{App: a.Name,
 		Set: api.BackupSet{ID: ids.Backup(), Before: p.Change.Backup, Proposal: p.ID}}
-	databases, volumes := v.DataOf(a)
-	for range len(databases) + len(volumes) {
-		backup.Parts = append(backup.Parts, ids.Backup())
-	}
+	backup.Parts = backupParts(v, a, ids)
 	_, err := s.propose(ctx, request{actor: p.Approver}, "", state.BackUpForProposal{Proposal: p.Key(), Backup: backup})
 	return err
 }

@@ -64,6 +64,7 @@ func TestAProposalThatIsTriedAgainSaysWhyAndHoldsUpNoOther(t *testing.T) {
 			t.Errorf("on a full disk: %v", p.Unfinished())
 		}
 		disk.freed.Store(true)
+		time.Sleep(5 * time.Second) // virtual time: the tries have become rarer
 		if p := later("P1"); p.Status != api.ProposalDone {
 			t.Errorf("with room: %v", p.Unfinished())
 		}

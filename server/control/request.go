@@ -9,6 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // request describes one call that changes something.
@@ -46,14 +47,7 @@ func (r request) commandID(name string) api.RequestID {
 // repeated.
 func (s *Server) propose(ctx context.Context, r request, step string, cmd state.Command) (state.Result, error) {
 	e := state.Entry{Request: r.commandID(step), At: s.cfg.Now(), Actor: r.actor, Reason: r.reason, Command: cmd}
-	res, err := s.cfg.Store.Propose(ctx, e)
-	if err != nil {
-		return res, err
-	}
-	if res.Err != nil {
-		return res, res.Err
-	}
-	return res, nil
+	return term.Propose(ctx, s.cfg.Store, e)
 }
 
 // repeated returns nil instead of err if err says that an object does not exist, and the same call has changed it

@@ -1,10 +1,7 @@
 package control
 
 import (
-	"context"
 	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -44,13 +41,4 @@ func New(cfg Config) *Server {
 	secrets := NewSecrets(cfg.Keyring)
 	secrets.format = func() uint32 { return cfg.Store.View().Format() }
 	return &Server{cfg: cfg, secrets: secrets, promQL: newPromQL(), issuers: logins.NewIssuers(cfg.Now)}
-}
-
-// EndSessions ends the sessions of developers, and moves of databases, whose clients do not come back, until ctx ends.
-// Only the leader runs it.
-func (s *Server) EndSessions(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return s.endDevelopSessions(ctx) })
-	group.Go(func() error { return s.endMoves(ctx) })
-	return group.Wait()
 }

@@ -248,7 +248,7 @@ func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.Servi
 		}
 	}
 	if a, ok := v.App(app); ok && info.Waiting == "" {
-		info.Waiting = cmp.Or(steps.AwaitedBackup(v, a, r.ID, spec), steps.Awaited(v, a, r.ID, spec),
+		info.Waiting = cmp.Or(steps.AwaitedData(v, a, r.ID, spec), steps.Awaited(v, a, r.ID, spec),
 			steps.WaitsFor(v, a, r.ID, spec))
 	}
 	Address(&info, v.Rack(), app, spec)

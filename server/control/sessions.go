@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,7 +60,7 @@ func (s *Server) Session(stream sessionStream) error {
 	case kindExec, kindCopyIn, kindCopyOut, kindProxy, kindSync, kindCompare:
 		return pb.Error(s.processSession(stream, open))
 	}
-	return pb.Error(api.Errorf(api.CodeInvalid, "session kind %q is not known", open.Kind))
+	return pb.Error(api.Errorf(api.CodeInvalid, "session kind %q is not known", open.Kind).Because(api.ReasonTooOld))
 }
 
 // processSession runs a command in a running process, copies files into or out of it, or connects to one of its ports.
@@ -169,7 +170,7 @@ func (s *Server) chooseProcess(v *state.View, a *api.App, process, service strin
 		}
 	}
 	if _, _, err := findService(v, a, service); err != nil {
-		return nil, err
+		return nil, cmp.Or(endedTask(v, a, api.ProcessID(process)), err)
 	}
 	var ready, running []*api.Process
 	for p := range v.LiveOf(api.ServiceKey{App: a.Name, Service: api.ServiceName(service)}) {
@@ -189,6 +190,17 @@ func (s *Server) chooseProcess(v *state.View, a *api.App, process, service strin
 			service, service, a.Name)
 	}
 	return ready[s.cfg.Rand()%uint64(len(ready))], nil
+}
+
+// endedTask returns an error if an ID is that of a task which has ended, and so has no process any more.
+func endedTask(v *state.View, a *api.App, id api.ProcessID) error {
+	for j := range v.Jobs(a.Name) {
+		if slices.ContainsFunc(j.Tried, func(try api.TaskTry) bool { return try.Process == id }) {
+			return api.Errorf(api.CodeConflict,
+				"process %s was a task of job %s, and its files are gone with it; let tasks write to a volume", id, j.ID)
+		}
+	}
+	return nil
 }
 
 // attach connects a client to the standard streams of a one-off, from its start to its exit code.
@@ -293,7 +305,7 @@ func (s *Server) pump(client sessionStream, node api.NodeID, open *pb.Open) (end
 		case err != nil:
 			return false, api.Errorf(api.CodeUnavailable, "the session with node %s broke: %w", node, pb.FromError(err))
 		case f.GetFailure() != nil && !sent:
-			return false, &api.Error{Code: api.Code(f.GetFailure().GetCode()), Message: f.GetFailure().GetMessage()}
+			return false, f.GetFailure().Err()
 		}
 		if err := client.Send(f); err != nil {
 			return false, err

@@ -104,6 +104,11 @@ func (s *Server) RunTimer(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 	}
 	req := s.request(ctx, r.GetRequestId())
 	cmd := state.RunTimer{App: a.Name, Timer: t.Name, Release: a.Release, Asked: true}
+	if running := v.RunOf(a.Name, t); running != "" && t.Concurrency == "forbid" && !v.Succeeded(req.commandID("run")) {
+		return nil, pb.Error(api.Errorf(api.CodeConflict,
+			"timer %s has concurrency: forbid, and its run %s has not ended; wait for that: slipway timers -a %s", t.Name,
+			running, a.Name).Because(api.ReasonBusy))
+	}
 	if t.Job != "" {
 		cmd.Job = req.ids.Job()
 	}

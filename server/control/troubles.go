@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 	"slipway/server/troubles"
 )
 
@@ -110,23 +111,17 @@ func (s *Server) ListTroubles(ctx context.Context, r *pb.AppRequest) (*pb.Docume
 	return documents(s.visibleTroubles(ctx, v, api.AppName(r.GetApp())))
 }
 
-// WatchTroubles collects what troubles need beside the state, until ctx ends. Only the leader runs it.
-func (s *Server) WatchTroubles(ctx context.Context) error {
+// watchTroubles collects what troubles need beside the state, until ctx ends. Only the leader runs it.
+func (s *Server) watchTroubles(ctx context.Context) error {
 	began := s.cfg.Now()
 	s.troubleWatch.reset(began)
 	defer s.troubleWatch.reset(time.Time{})
-	tick := time.NewTicker(drainsEvery)
-	defer tick.Stop()
 	var drains []troubles.Drain
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	for range term.Ticks(ctx, drainsEvery) {
 		drains = troubles.NoteDrains(drains, s.drainReports(ctx), began, s.cfg.Now())
 		s.troubleWatch.setDrains(drains)
 	}
+	return nil
 }
 
 // drainReports returns the drains, with the counts of the machines that answer. The others have troubles of their own.

@@ -94,7 +94,7 @@ func askNode[T any](ctx context.Context, agents Agents, node api.NodeID, open *p
 		case err != nil:
 			return answer, api.Errorf(api.CodeUnavailable, "the node did not answer: %w", pb.FromError(err))
 		case f.GetFailure() != nil:
-			return answer, &api.Error{Code: api.Code(f.GetFailure().GetCode()), Message: f.GetFailure().GetMessage()}
+			return answer, f.GetFailure().Err()
 		case f.GetExit() != nil:
 			return answer, nil
 		case f.GetStdout() != nil:

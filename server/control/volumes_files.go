@@ -48,24 +48,33 @@ func (s *Server) restoreVolume(ctx context.Context, r *pb.RestoreVolumeRequest) 
 	if err != nil {
 		return nil, err
 	}
-	from := cmp.Or(api.AppName(r.GetFrom()), a.Name)
-	switch err := needGenerations(v); {
-	case err != nil:
-		return nil, err
-	case !s.cfg.Callers.Visible(ctx, from):
-		return nil, api.Errorf(api.CodeDenied, "your token does not reach app %q; ask an admin for one that does", from)
-	case len(r.GetPath()) > pathMax:
-		return nil, api.Errorf(api.CodeInvalid, "the path is longer than %d bytes; restore a directory above it", pathMax)
-	}
 	req := s.request(ctx, r.GetRequestId())
-	res, err := s.propose(ctx, req, "restore", state.BeginFileRestore{
-		App: a.Name, From: from, Volume: api.VolumeID(r.GetVolume()), Backup: api.BackupID(r.GetBackup()),
-		Path: r.GetPath(), Suffix: req.ids.Suffix(),
-	})
+	cmd, err := s.fileRestore(ctx, a, r, req.ids)
+	if err := cmp.Or(needGenerations(v), err); err != nil {
+		return nil, err
+	}
+	res, err := s.propose(ctx, req, "restore", *cmd)
 	if err != nil {
 		return nil, err
 	}
 	return findVolume(s.cfg.Store.View(), a.Name, api.VolumeID(res.Value))
+}
+
+// fileRestore returns the command that restores a backup of volumes into an app.
+func (s *Server) fileRestore(
+	ctx context.Context, a *api.App, r *pb.RestoreVolumeRequest, ids *api.IDs,
+) (*state.BeginFileRestore, error) {
+	from := cmp.Or(api.AppName(r.GetFrom()), a.Name)
+	switch {
+	case !s.cfg.Callers.Visible(ctx, from):
+		return nil, notReached(from)
+	case len(r.GetPath()) > pathMax:
+		return nil, api.Errorf(api.CodeInvalid, "the path is longer than %d bytes; restore a directory above it", pathMax)
+	}
+	return &state.BeginFileRestore{
+		App: a.Name, From: from, Volume: api.VolumeID(r.GetVolume()), Backup: api.BackupID(r.GetBackup()),
+		Path: r.GetPath(), Suffix: ids.Suffix(),
+	}, nil
 }
 
 // MoveVolume starts to move the volumes of a service or resource to another node.

@@ -1,8 +1,11 @@
 package control
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -10,17 +13,21 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/steps/operations"
 )
 
-// needGenerations returns an error while volumes have no generations. It has the code with which an older server
-// answers, so that clients treat both alike.
-func needGenerations(v *state.View) error {
-	if v.Format() >= state.FormatVolumes {
+// needGenerations returns an error while volumes have no generations.
+func needGenerations(v *state.View) error { return needFormat(v, state.FormatVolumes) }
+
+// needFormat returns an error while the rack has an older format. It has the code with which an older server answers, so
+// that clients treat both alike.
+func needFormat(v *state.View, format uint32) error {
+	if v.Format() >= format {
 		return nil
 	}
 	return status.Errorf(codes.Unimplemented,
 		"the rack has format %d, and this needs format %d; finish the upgrade first: slipway rack upgrade --finish",
-		v.Format(), state.FormatVolumes)
+		v.Format(), format)
 }
 
 // findVolume returns the record of a volume.
@@ -43,14 +50,7 @@ func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.D
 		one := api.VolumeStatus{VolumeRecord: *publicRecord(record), Loss: v.LossOf(record), Idle: v.Unwanted(record)}
 		one.Older = slices.DeleteFunc(slices.Clone(one.Older), func(g api.Generation) bool { return v.Removed(g.Node) })
 		one.Ready, one.Services = v.Serves(record, func(p *api.Process) bool { return p.Ready }), sharersOf(v, record)
-		for p := range v.LiveOf(record.Key()) {
-			if record.Restoring() && p.ID == record.Restore.Process {
-				one.Waiting = p.Waiting
-			}
-		}
-		if record.RestoringFiles() && record.Restore.Files.Started.IsZero() {
-			_, one.Waiting = v.RestoreNode(record)
-		}
+		one.Waiting, one.WaitsFor = operations.NoNode(v, record), operations.Awaited(v, record)
 		list = append(list, one)
 	}
 	return documents(list, nil)
@@ -68,6 +68,45 @@ func (s *Server) RevertVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Doc
 	return document(s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r, state.RevertVolume{
 		App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Generation: r.GetGeneration(),
 	}))
+}
+
+// PruneVolume deletes an older generation of a volume before its time is over, or all of them for 0.
+func (s *Server) PruneVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+	return document(s.pruneVolume(ctx, r))
+}
+
+func (s *Server) pruneVolume(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeRecord, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, err
+	}
+	record, err := findVolume(v, a.Name, api.VolumeID(r.GetVolume()))
+	if err := cmp.Or(needOperations(v), err); err != nil {
+		return nil, err
+	}
+	req, number := s.request(ctx, r.GetRequestId()), r.GetGeneration()
+	step := func(number int32) string { return fmt.Sprint("prune/", number) }
+	chosen := slices.DeleteFunc(slices.Clone(record.Older),
+		func(g api.Generation) bool { return number != 0 && g.Number != number })
+	if number != 0 && len(chosen) == 0 && !v.Succeeded(req.commandID(step(number))) {
+		return nil, api.Errorf(api.CodeNotFound, "%s has no older generation %d; see: slipway volumes -a %s", record.Name(),
+			number, a.Name)
+	}
+	for _, g := range chosen { // so that a refusal deletes none
+		if err := v.NoDrop(record, g); err != nil {
+			return nil, err
+		}
+	}
+	for _, g := range chosen {
+		drop := state.DropGeneration{App: a.Name, Volume: record.ID, Generation: g.Number, Early: true}
+		for range v.OwnDirectories(record, g) {
+			drop.Processes = append(drop.Processes, api.NewIDs(s.cfg.Rand()).Process())
+		}
+		if _, err := s.propose(ctx, req, step(g.Number), drop); err != nil {
+			return nil, err
+		}
+	}
+	return findVolume(s.cfg.Store.View(), a.Name, record.ID)
 }
 
 // changeVolume proposes a command about a volume, and returns its record afterwards.
@@ -121,6 +160,9 @@ func lossOf(v *state.View, k api.ServiceKey) (loss *api.Loss) {
 // losses adds which data cannot be used, and the way back.
 func (w *whyBuilder) losses(records []*api.VolumeRecord) {
 	for _, r := range records {
+		if b := operations.Awaited(w.view, r); b != nil {
+			w.add(time.Time{}, string(r.Service), "its %s waits: %s", state.ChangeOf(r), b.Text)
+		}
 		if r.Restoring() && r.Restore.Upgrade != nil {
 			w.add(r.Restore.Into.Created, string(r.Service),
 				"it is being upgraded to %s, and accepts no connections during the copy", r.Restore.Upgrade.To.Image)

@@ -364,10 +364,14 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 // statuses makes reports durable and acknowledges them.
 func (s *Server) statuses(ctx context.Context, c *session, m *pb.Statuses) error {
 	update := state.UpdateProcesses{Node: c.node, Statuses: make(processes.Reports, 0, len(m.Process))}
+	older := s.cfg.Store.View().Format() < state.FormatOperations
 	for id, doc := range m.Process {
 		status, err := readStatus(doc)
 		if err != nil {
 			return err
+		}
+		if older {
+			status.NoVolume, status.Kills = false, 0 // its message says the same
 		}
 		update.Statuses = append(update.Statuses, processes.ReportOf(api.ProcessID(id), status))
 	}

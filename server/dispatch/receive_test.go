@@ -23,6 +23,8 @@ type slowStore struct {
 	fails    error
 }
 
+func (*slowStore) View() *state.View { return state.New().View() }
+
 func (s *slowStore) Propose(ctx context.Context, e state.Entry) (state.Result, error) {
 	select {
 	case <-time.After(s.takes):

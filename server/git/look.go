@@ -58,7 +58,7 @@ func (h *host) close() {
 	}
 }
 
-func (t *term) host(name string) *host {
+func (t *loop) host(name string) *host {
 	record, ok := t.Store.View().GitHost(name)
 	if !ok {
 		return &host{record: &state.GitHost{}, err: fmt.Errorf("git host %s was removed", name)}
@@ -109,7 +109,7 @@ type askedPull struct {
 }
 
 // track returns what the leader remembers of a connection; nil if there is none.
-func (t *term) track(v *state.View, name api.AppName) *app {
+func (t *loop) track(v *state.View, name api.AppName) *app {
 	g, ok := v.GitConnection(name)
 	a := t.apps[name]
 	if a != nil && (!ok || a.repo.repoKey != repoKey{g.Host, g.RepositoryID}) {
@@ -136,7 +136,7 @@ func (t *term) track(v *state.View, name api.AppName) *app {
 }
 
 // look starts the looks that are due, and returns how long it is until the next one.
-func (t *term) look(ctx context.Context) (next time.Duration) {
+func (t *loop) look(ctx context.Context) (next time.Duration) {
 	t.takeHints()
 	now, oldest := time.Now(), map[string]*repo{}
 	next = time.Hour
@@ -165,7 +165,7 @@ func (t *term) look(ctx context.Context) (next time.Duration) {
 }
 
 // takeHints marks the repositories that were named. A hint for one that is being looked at causes another look.
-func (t *term) takeHints() {
+func (t *loop) takeHints() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for k := range t.hints {
@@ -185,7 +185,7 @@ func (t *term) takeHints() {
 }
 
 // begin starts a look, unless too many run. The end of one wakes the loop.
-func (t *term) begin(ctx context.Context, r *repo) {
+func (t *loop) begin(ctx context.Context, r *repo) {
 	h, apps := t.host(r.host), slices.Sorted(maps.Keys(r.apps))
 	if h.looks >= looksMax {
 		return
@@ -207,7 +207,7 @@ func (t *term) begin(ctx context.Context, r *repo) {
 	})
 }
 
-func (t *term) end(r *repo, h *host, seen *git.Seen) {
+func (t *loop) end(r *repo, h *host, seen *git.Seen) {
 	now, poll := time.Now(), cmp.Or(h.record.Poll, pollDefault)
 	h.looks--
 	r.looking, r.seen = false, seen
@@ -218,7 +218,7 @@ func (t *term) end(r *repo, h *host, seen *git.Seen) {
 	if r.failures++; seen.Problem == "" {
 		r.failures = 0
 	} else {
-		poll = min(poll, pause(r.failures))
+		poll = min(poll, again.After(r.failures+1))
 	}
 	for name := range r.apps {
 		t.dirty[name] = true

@@ -15,12 +15,12 @@ import (
 	"slipway/server/console"
 	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
+	"slipway/server/term"
 )
 
 // Store is the replicated state.
 type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
+	term.Proposer
 	Follow(ctx context.Context, keep func(state.Changes) state.Changes) (*state.View, <-chan raftstore.Update)
 }
 
@@ -75,8 +75,8 @@ func (r *Runner) Hint(host string, repository int64) {
 	}
 }
 
-// term is one period as the leader. Only the goroutine of Run uses its maps.
-type term struct {
+// loop is one period as the leader. Only the goroutine of Run uses its maps.
+type loop struct {
 	*Runner
 	hosts map[string]*host
 	repos map[repoKey]*repo
@@ -103,15 +103,13 @@ type attempt struct {
 	problem  string
 }
 
-const (
-	fetchesMax = 4
-	// The pause after a failure doubles from againMin to againMax.
-	againMin, againMax = time.Second, 5 * time.Minute
-)
+const fetchesMax = 4
+
+var again = term.Backoff{Min: time.Second, Max: 5 * time.Minute}
 
 // Run runs the loop until ctx ends. Only the leader may call it.
 func (r *Runner) Run(ctx context.Context) error {
-	t := &term{Runner: r, hosts: map[string]*host{}, repos: map[repoKey]*repo{}, apps: map[api.AppName]*app{},
+	t := &loop{Runner: r, hosts: map[string]*host{}, repos: map[repoKey]*repo{}, apps: map[api.AppName]*app{},
 		dirty: map[api.AppName]bool{}, done: make(chan func()), fetches: make(chan struct{}, fetchesMax)}
 	defer t.close()
 	t.clearDir()
@@ -146,7 +144,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 }
 
-func (t *term) close() {
+func (t *loop) close() {
 	t.workers.Wait()
 	for _, h := range t.hosts {
 		h.close()
@@ -154,7 +152,7 @@ func (t *term) close() {
 }
 
 // mark notes which connections some changes concern.
-func (t *term) mark(v *state.View, c state.Changes) {
+func (t *loop) mark(v *state.View, c state.Changes) {
 	if c.All {
 		for g := range v.GitConnections() {
 			t.dirty[g.App] = true
@@ -171,7 +169,7 @@ func (t *term) mark(v *state.View, c state.Changes) {
 }
 
 // step proposes the commands for a connection until there are none, and then makes its tasks match the plan.
-func (t *term) step(ctx context.Context, name api.AppName) {
+func (t *loop) step(ctx context.Context, name api.AppName) {
 	for {
 		v := t.Store.View()
 		a := t.track(v, name)
@@ -182,7 +180,7 @@ func (t *term) step(ctx context.Context, name api.AppName) {
 		in := git.Input{Now: time.Now(), IDs: api.NewIDs(t.Rand()), Seen: a.repo.seen, Untold: a.untold()}
 		plan := git.Step(v, name, in)
 		for _, cmd := range plan.Commands {
-			if err := t.propose(ctx, cmd); err != nil { // it stays dirty
+			if err := term.Try(ctx, t.Store, time.Now, cmd); err != nil { // it stays dirty
 				t.Log.Debug("git: command not applied", "app", name, "command", cmd.Type(), "err", err)
 				return
 			}
@@ -197,14 +195,6 @@ func (t *term) step(ctx context.Context, name api.AppName) {
 	}
 }
 
-func (t *term) propose(ctx context.Context, cmd state.Command) error {
-	res, err := t.Store.Propose(ctx, state.Entry{At: time.Now(), Actor: "rack", Command: cmd})
-	if err == nil && res.Err != nil {
-		return res.Err
-	}
-	return err
-}
-
 // untold returns why the host cannot be told something; "" if it can.
 func (a *app) untold() (problem string) {
 	for task, at := range a.tasks {
@@ -216,7 +206,7 @@ func (a *app) untold() (problem string) {
 }
 
 // runTasks stops the tasks that are not wanted, and starts the others. Each runs once at a time.
-func (t *term) runTasks(ctx context.Context, name api.AppName, a *app, wanted []git.Task) {
+func (t *loop) runTasks(ctx context.Context, name api.AppName, a *app, wanted []git.Task) {
 	for task, at := range a.tasks {
 		switch {
 		case slices.Contains(wanted, task):
@@ -252,14 +242,12 @@ func (at *attempt) end(err error) {
 		at.failures, at.problem = 0, ""
 		return
 	}
-	at.again, at.problem = time.Now().Add(pause(at.failures)), err.Error()
+	at.again, at.problem = time.Now().Add(again.After(at.failures+1)), err.Error()
 	at.failures++
 }
 
-func pause(failures int) time.Duration { return min(againMin<<min(failures, 10), againMax) }
-
 // spawn does slow work in a goroutine. The loop calls the function that it returns.
-func (t *term) spawn(ctx context.Context, work func() func()) {
+func (t *loop) spawn(ctx context.Context, work func() func()) {
 	t.workers.Go(func() {
 		select {
 		case t.done <- work():

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -13,6 +14,7 @@ import (
 	"slipway/server/control"
 	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
+	"slipway/server/term"
 )
 
 // Rack changes apps, with the checks that the calls of users get.
@@ -28,15 +30,15 @@ type Rack interface {
 
 // job is one attempt at a task.
 type job struct {
-	*term
+	*loop
 	v    *state.View
 	g    *state.GitConnection
 	repo githosts.Repository
 }
 
 // do does a task. An error means that it should be tried again.
-func (t *term) do(ctx context.Context, h *host, app api.AppName, task git.Task) error {
-	j := job{term: t, v: t.Store.View()}
+func (t *loop) do(ctx context.Context, h *host, app api.AppName, task git.Task) error {
+	j := job{loop: t, v: t.Store.View()}
 	g, ok := j.v.GitConnection(app)
 	if h.err != nil || !ok {
 		return h.err
@@ -62,7 +64,7 @@ func (t *term) do(ctx context.Context, h *host, app api.AppName, task git.Task) 
 		move.Status = r.Status
 	}
 	if move.Status != r.Status || move.Message != r.Message {
-		return errors.Join(err, t.propose(ctx, move))
+		return errors.Join(err, term.Try(ctx, t.Store, time.Now, move))
 	}
 	return err
 }
@@ -157,14 +159,14 @@ func (j job) withFiles(
 	case err != nil:
 		return err
 	case got.Unchanged:
-		return j.propose(ctx, state.MoveGitRun{App: r.App, Number: r.Number, Status: api.RunSkipped,
+		return term.Try(ctx, j.Store, time.Now, state.MoveGitRun{App: r.App, Number: r.Number, Status: api.RunSkipped,
 			Message: fmt.Sprintf("no file of the app differs from the deployed commit %.10s", f.Since)})
 	}
 	return use(f.Into, got)
 }
 
 // clearDir removes what a leader that was killed has left.
-func (t *term) clearDir() {
+func (t *loop) clearDir() {
 	if err := os.RemoveAll(t.Dir); err != nil {
 		t.Log.Warn("old commits not removed", "err", err)
 	}
@@ -183,7 +185,7 @@ func (j job) status(ctx context.Context, r *api.GitRun) error {
 		!githosts.Missing(err) {
 		return fmt.Errorf("set the status of a commit: %w", err)
 	}
-	return j.propose(ctx, state.TellGitRun{App: r.App, Number: r.Number, Status: r.Status})
+	return term.Try(ctx, j.Store, time.Now, state.TellGitRun{App: r.App, Number: r.Number, Status: r.Status})
 }
 
 func (j job) comment(ctx context.Context, number int) error {
@@ -196,5 +198,5 @@ func (j job) comment(ctx context.Context, number int) error {
 	if err != nil && !githosts.Missing(err) {
 		return fmt.Errorf("comment on pull request %d: %w", number, err)
 	}
-	return j.propose(ctx, state.TellPull{App: k.App, Number: number, Comment: id, Told: git.Digest(text)})
+	return term.Try(ctx, j.Store, time.Now, state.TellPull{App: k.App, Number: number, Comment: id, Told: git.Digest(text)})
 }

@@ -31,9 +31,14 @@ func BackupsFor(d *api.Deployment, r *api.VolumeRecord) []api.VolumeBackup {
 	return slices.DeleteFunc(slices.Clone(r.Backups), func(b api.VolumeBackup) bool { return b.Deployment != d.ID })
 }
 
-// AwaitedBackup returns for which backup of its volumes a service waits before it starts in a release; "" for none.
-func AwaitedBackup(v *state.View, a *api.App, release api.ReleaseID, spec *api.ServiceSpec) string {
+// AwaitedData returns for which operation on its data a service waits before it starts in a release; "" for none.
+func AwaitedData(v *state.View, a *api.App, release api.ReleaseID, spec *api.ServiceSpec) string {
 	d := deploying(v, a, release)
+	if d != nil && d.Waiting {
+		if b := v.HeldDeployment(d); b != nil {
+			return b.Text
+		}
+	}
 	if d == nil || !spec.Pinned() || d.Rehearsal != nil && d.Rehearsal.Status != api.RehearsalPassed {
 		return ""
 	}

@@ -17,18 +17,23 @@ func NoRoom(v *state.View, node api.NodeID, spec *api.ServiceSpec, freed api.Amo
 	case !spec.Suits(n):
 		return "its node does not suit it"
 	}
-	used := v.Used(node)
-	switch ask, room := spec.Scale.Ask, n.Available().Sub(used.Amount.Sub(freed)); {
+	switch ask, room := spec.Scale.Ask, v.RoomOn(n).Add(freed); {
 	case ask.Memory > room.Memory:
 		return fmt.Sprintf("its node has no %s of memory for it", ask.Memory)
 	case ask.CPU > room.CPU:
 		return fmt.Sprintf("its node has no %s for it", ask.CPU)
 	case ask.Disk > room.Disk:
 		return fmt.Sprintf("its node has no %s of disk for it", ask.Disk)
-	case freed == api.Amount{} && used.Addresses >= n.Addresses():
+	case freed == api.Amount{} && v.Used(node).Addresses >= n.Addresses() && room == v.FreeOn(n):
 		return "its node has no free address"
 	}
 	return ""
+}
+
+// AwaitsTasks reports whether the room for a copy of a database is not free yet. The scheduler makes tasks give way.
+func AwaitsTasks(v *state.View, node api.NodeID, spec *api.ServiceSpec) bool {
+	n, known := v.Node(node)
+	return known && (!spec.Scale.Ask.Fits(v.FreeOn(n)) || v.Used(node).Addresses >= n.Addresses())
 }
 
 // Succeeds reports whether a standby can take the place of the primary with a spec, if need be after a restart.

@@ -41,7 +41,7 @@ func refusal(
 	v *state.View, n *api.Node, old *api.Process, spec *api.ServiceSpec, ask api.Amount, release api.ReleaseID,
 ) string {
 	switch {
-	case n.Cordoned || n.Draining:
+	case (n.Cordoned || n.Draining) && v.Format() < state.FormatOperations:
 		return "takes no new processes; allow them with: slipway nodes uncordon " + n.Name
 	case !spec.Suits(n):
 		return "does not match its pool or constraints; change these"

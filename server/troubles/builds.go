@@ -45,10 +45,8 @@ func (s *search) builds(a *api.App) {
 	}
 }
 
-// cancelled reports whether a user has stopped a build. Only the text of its failure records that.
-func cancelled(b *api.Build) bool {
-	return strings.HasPrefix(b.Failure, "cancelled by ") || strings.HasPrefix(b.Failure, "it was stopped: ")
-}
+// cancelled reports whether somebody has stopped a build.
+func cancelled(b *api.Build) bool { return b.Cancelled || api.ReasonCancelled.Explains("", b.Failure) }
 
 // unplaced reports whether a process has waited for a node for too long. p may be nil.
 func (s *search) unplaced(p *api.Process) bool {

@@ -54,7 +54,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).git,
 	(*search).deployments,
 	(*search).timers,
-	(*search).jobs,
+	(*search).jobs, (*search).operations,
 	(*search).drains,
 	(*search).aws,
 	(*search).alerts,
@@ -116,6 +116,7 @@ func rank(t *api.Trouble) int {
 // add adds a trouble. It sets the key, leaves out evidence that is empty, and shortens the rest.
 func (s *search) add(t api.Trouble) {
 	t.Key, t.Since = api.TroubleKey(t.Kind, t.App, t.Object), t.Since.UTC()
+	t.Reason = cmp.Or(t.Reason, api.Reason(string(t.Kind)+"_"+t.State))
 	var evidence []string
 	for _, text := range t.Evidence {
 		if text != "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
 
@@ -97,6 +98,7 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 		culprit, t.Since = l.last, l.first
 		t.Evidence = append(t.Evidence, l.String())
 	}
+	t.Reason = reasonOf(s.v, api.ServiceKey{App: a.Name, Service: spec.Name}, culprit)
 	if culprit != nil && !culprit.Live() {
 		t.Evidence = append(t.Evidence, ending(culprit)...)
 	}
@@ -248,6 +250,24 @@ func (s *search) databaseCause(a *api.App, spec *api.ServiceSpec) string {
 				return api.TroubleKey(t.Kind, t.App, t.Object)
 			}
 		}
+	}
+	return ""
+}
+
+// reasonOf returns why a service lacks copies, from the one that is to blame, which may be nil; "" if that is not known.
+func reasonOf(v *state.View, k api.ServiceKey, culprit *api.Process) api.Reason {
+	switch s, ok := v.Service(k); {
+	case culprit == nil && ok && s.Waiting != "":
+		return api.ReasonNotPlaced
+	case culprit == nil:
+	case culprit.Observed.OOM:
+		return api.ReasonOutOfMemory
+	case culprit.Observed.LacksVolume():
+		return api.ReasonVolumeMissing
+	case state.Crashed(culprit):
+		return api.ReasonCrashed
+	case culprit.Observed.Health == api.HealthUnhealthy:
+		return api.ReasonUnhealthy
 	}
 	return ""
 }

@@ -106,27 +106,28 @@ func (s CLI) addAddress(ctx context.Context, address string, o client.AddressOpt
 }
 
 // awaitAddress waits until an address works, or has a problem.
-func (s CLI) awaitAddress(ctx context.Context, rack *client.Client, address string) (api.Edge, error) {
-	for end, unheard := s.Now().Add(addressMax), 0; ; {
-		e, err := findAddress(ctx, rack, address)
+func (s CLI) awaitAddress(ctx context.Context, rack *client.Client, address string) (e api.Edge, err error) {
+	end, unheard := s.Now().Add(addressMax), 0
+	err = s.Await(ctx, addressEvery, func() (_ bool, err error) {
+		e, err = findAddress(ctx, rack, address)
 		switch {
+		case err != nil:
+			return false, err
 		case len(e.Floating) > 0 && e.Floating[0].State == api.FloatingHeld && e.Floating[0].Problem != "" &&
 			unheard < hearingPolls:
 			unheard++
-		case err != nil, len(e.Floating) > 0 && e.Floating[0].State != api.FloatingReady,
+		case len(e.Floating) > 0 && e.Floating[0].State != api.FloatingReady,
 			len(e.Names) > 0 && e.Names[0].Synced == e.Names[0].Version:
-			return e, err
+			return true, nil
 		case len(e.Floating)+len(e.Names) == 0:
-			return e, api.Errorf(api.CodeConflict, "somebody has removed %s meanwhile", address)
+			return true, api.Errorf(api.CodeConflict, "somebody has removed %s meanwhile", address)
 		case s.Now().After(end):
-			return e, api.Errorf(api.CodeUnavailable, "%s does not work yet; the rack keeps trying: slipway addresses", address)
+			return true, api.Errorf(api.CodeUnavailable, "%s does not work yet; the rack keeps trying: slipway addresses",
+				address)
 		}
-		select {
-		case <-ctx.Done():
-			return e, ctx.Err()
-		case <-time.After(addressEvery):
-		}
-	}
+		return false, nil
+	})
+	return e, err
 }
 
 // refuseAddress returns the problem of an address. A floating address that is new is removed again, or the rack would

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -54,23 +53,12 @@ func (s CLI) backUpApp(
 }
 
 func (s CLI) awaitAppBackup(ctx context.Context, rack *client.Client, b *api.AppBackup) error {
-	tick := time.NewTicker(backupEvery)
-	defer tick.Stop()
-	return s.Retry(ctx, true, func(heard func()) error {
-		for b.Status == api.BackupRunning {
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-tick.C:
-			}
-			now, err := findAppBackup(ctx, rack, b.App, string(b.ID))
-			if err != nil {
-				return err
-			}
-			heard()
+	return s.Await(ctx, backupEvery, func() (bool, error) {
+		now, err := findAppBackup(ctx, rack, b.App, string(b.ID))
+		if err == nil {
 			*b = now
 		}
-		return nil
+		return b.Status != api.BackupRunning, err
 	})
 }
 

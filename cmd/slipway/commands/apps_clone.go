@@ -1,10 +1,9 @@
 package commands
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/manifest"
 )
 
 func (s CLI) cloneCommand() *cobra.Command {
@@ -25,7 +23,8 @@ func (s CLI) cloneCommand() *cobra.Command {
 		Long: "Create an app with the environment, the scale and the active release of another one, and deploy it.\n" +
 			"Its databases and volumes are new and empty; --with-data fills them before anything starts. Host\n" +
 			"names stay with the other app, and timers are suspended. With --expires, the rack deletes the clone when\n" +
-			"its time is over. With --closed, it can call no other app of the rack, and no shared resource.",
+			"its time is over. With --closed, it can call no other app of the rack, and no shared resource.\n" +
+			"If you interrupt the command, the rack continues; see: slipway operations",
 		Example: "  slipway apps clone shop --name shop-pr-12 --expires 3d\n" +
 			"  slipway apps clone shop --name shop-test --with-data --closed",
 		Run: func(ctx context.Context, args []string) error {
@@ -40,7 +39,9 @@ func (s CLI) cloneCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.clone(ctx, rack, api.AppName(args[0]), api.AppName(name), at, data, closed)
+			return s.clone(ctx, rack, api.CloneRequest{
+				Origin: api.AppName(args[0]), Name: api.AppName(name), Expires: at, Data: data, Confined: closed,
+			})
 		},
 	})
 	c.Flags().StringVar(&name, "name", "", "name of the clone")
@@ -96,97 +97,69 @@ func (s CLI) appEnd(text string) (time.Time, error) {
 	return s.Now().Add(life), nil
 }
 
-// clone creates the clone of an app: first the app itself, then its data, its deployment and its scale.
-func (s CLI) clone(
-	ctx context.Context, rack *client.Client, origin, app api.AppName, at time.Time, data, closed bool,
-) error {
-	create := rack.CloneApp
-	if closed {
-		create = rack.CloneConfined
+// clone lets the rack clone an app, and follows that.
+func (s CLI) clone(ctx context.Context, rack *client.Client, r api.CloneRequest) error {
+	op, err := rack.BeginClone(ctx, r)
+	if client.WithoutOperations(err) {
+		return s.cloneInSteps(ctx, rack, r)
 	}
-	var build api.BuildInfo
-	err := s.Step("Cloning "+string(origin)+" to "+string(app), func() (string, error) {
-		var err error
-		build, err = create(ctx, origin, app, at)
-		return s.Until(at), err
+	if err != nil {
+		return err
+	}
+	err = s.LongStep(fmt.Sprintf("Cloning %s to %s", r.Origin, r.Name), func(line *shell.Activity) (string, error) {
+		err := s.followOperation(ctx, rack, &op, line, func() bool { return op.Deployment != "" })
+		if op.Deployment == "" || op.Status == api.OperationCancelled {
+			err = cmp.Or(err, op.Err())
+		}
+		return s.Until(r.Expires), err
 	})
 	if err != nil {
 		return err
 	}
-	filled := false
-	if data {
-		if filled, err = s.fillClone(ctx, rack, origin, app); err != nil {
-			return err
-		}
-	}
-	if err := s.promote(ctx, rack, app, string(build.Release), PromoteFlags{Wait: true}); err != nil {
+	if err := s.followCloneDeployment(ctx, rack, &op); err != nil {
 		return err
 	}
-	services, err := rack.Services(ctx, origin)
+	if r.Data {
+		s.noteNotCloned(ctx, rack, r)
+	} else {
+		s.NoteVolumes(ctx, rack, r.Origin, "A clone does not get the files in volumes")
+	}
+	services, err := rack.Services(ctx, r.Origin)
 	if err != nil {
 		return err
 	}
-	for i := range services {
-		if o := services[i].Override; o != nil {
-			change := scaleOf(o)
-			if s := &services[i]; o.Count == nil && s.Max > 0 && (o.Min != nil || o.Max != nil) {
-				change.Min, change.Max = &s.Min, &s.Max
-			}
-			if change == (client.Scale{}) { // limits for autoscaling, which the manifest has turned off since
-				continue
-			}
-			if _, err := rack.Scale(ctx, app, services[i].Name, change); err != nil {
-				return err
-			}
-		}
-	}
-	if data && !filled {
-		if err := s.copyData(ctx, rack, origin, app); err != nil {
-			return err
-		}
-	}
-	if !filled {
-		s.NoteVolumes(ctx, rack, origin, "A clone does not get the files in volumes")
-	}
-	return s.sayWhatStays(ctx, rack, services, app)
+	return s.sayWhatStays(ctx, rack, services, r.Name)
 }
 
-// fillClone gives a clone that has not run yet the data of its origin, through a backup that the rack deletes
-// afterwards. It returns false if the rack is too old for that. If it fails, the clone is deleted.
-func (s CLI) fillClone(ctx context.Context, rack *client.Client, origin, app api.AppName) (filled bool, err error) {
-	if _, err := rack.AppBackups(ctx, origin); client.WithoutGenerations(err) {
-		return false, nil
-	}
-	b, err := s.backUpApp(ctx, rack, origin, api.BackupSet{Clone: app})
-	switch {
-	case api.CodeOf(err) == api.CodeNotFound && b.ID == "": // it has no data
-		err = nil
-	case err == nil:
-		err = s.Step("Copying the data", func() (string, error) {
-			_, err := s.switchData(ctx, rack, &b, app)
-			return partsLine(&b), err
-		})
+// followCloneDeployment follows the deployment of a clone, and waits until it has the scale of its origin.
+func (s CLI) followCloneDeployment(ctx context.Context, rack *client.Client, op *api.Operation) error {
+	var d api.Deployment
+	err := s.Retry(ctx, true, func(func()) (err error) {
+		d, err = rack.Deployment(ctx, api.AppName(op.Object), string(op.Deployment))
+		return err
+	})
+	if err == nil {
+		err = s.afterPromotion(ctx, rack, d.App, d, PromoteFlags{Wait: true})
 	}
 	if err == nil {
-		s.noteLeftOut(ctx, rack, origin, &b, "note: the clone does not get the data of")
-		return true, nil
+		err = s.awaitOperation(ctx, rack, op, &shell.Activity{})
 	}
-	if ctx.Err() != nil || rack.DeleteApp(ctx, app) != nil {
-		return false, fmt.Errorf("%w; the clone was not deployed; remove it with: slipway apps remove %s", err, app)
+	if err == nil && op.Message != "" {
+		s.Say("note: %s", shell.OneLine(op.Message))
 	}
-	return false, fmt.Errorf("%w; the clone was removed", err)
+	return err
 }
 
-// scaleOf returns the change that leads to an override.
-func scaleOf(o *api.ScaleOverride) client.Scale {
-	out := client.Scale{Count: o.Count}
-	if o.CPU != 0 {
-		out.CPU = &o.CPU
+// noteNotCloned names the data of its origin that a clone has not got.
+func (s CLI) noteNotCloned(ctx context.Context, rack *client.Client, r api.CloneRequest) {
+	var got api.AppBackup
+	records, _ := rack.VolumeRecords(ctx, r.Name) // the command has done its work
+	for _, v := range records {
+		if v.Restore != nil {
+			got.Members = append(got.Members, api.BackupPart{Service: v.Service})
+		}
 	}
-	if o.Memory != 0 {
-		out.Memory = &o.Memory
-	}
-	return out
+	s.noteLeftOut(ctx, rack, r.Origin, &got, "note: the clone does not get the data of")
 }
 
 // sayWhatStays names the domains that the clone does not have.
@@ -214,69 +187,6 @@ func (s CLI) sayWhatStays(ctx context.Context, rack *client.Client, before []api
 	timers, err := rack.Timers(ctx, app)
 	if len(timers) > 0 {
 		s.Say("note: the timers of %s are suspended; to start one: slipway timers resume %s -a %s", app, timers[0].Name, app)
-	}
-	return err
-}
-
-// copyData replaces the data of the databases of a clone with those of its origin, in a rack without backups of apps.
-func (s CLI) copyData(ctx context.Context, rack *client.Client, origin, app api.AppName) error {
-	all, err := rack.Resources(ctx, app)
-	if err != nil {
-		return err
-	}
-	for _, r := range all {
-		tools := manifest.ToolsOf(r.Type)
-		if r.Process == "" || tools.Replace == "" && tools.Copy == "" {
-			s.Say("note: the data of %s (%s) cannot be copied", r.Name, r.Type)
-			continue
-		}
-		if err := s.Step("Copying the data of "+string(r.Name), func() (string, error) {
-			if tools.Replace != "" {
-				return "", replaceData(ctx, rack, origin, app, &r)
-			}
-			from, err := rack.Resource(ctx, origin, r.Name)
-			if err != nil {
-				return "", err
-			}
-			return "", copyCache(ctx, rack, cacheOfApp{from, origin}, cacheOfApp{r, app}, false)
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// dumpWhole writes all databases of a resource in the rack, with their roles; of one elsewhere only the app's.
-func dumpWhole(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName, w io.Writer) error {
-	r, err := rack.Resource(ctx, app, name)
-	if err != nil {
-		return err
-	}
-	if r.Process == "" {
-		return rack.Export(ctx, app, name, w)
-	}
-	var said bytes.Buffer
-	backup := client.Exec{Process: r.Process, Command: []string{"sh", "-c", manifest.ToolsOf(r.Type).Backup}}
-	code, err := rack.Exec(ctx, app, backup, client.Streams{Out: w, Err: &said})
-	if err == nil && code != 0 {
-		err = api.Errorf(api.CodeInternal, "the dump of %s of app %s ended with code %d: %s", name, app, code,
-			bytes.TrimSpace(said.Bytes()))
-	}
-	return err
-}
-
-// replaceData loads a dump of the origin into a database of the clone.
-func replaceData(ctx context.Context, rack *client.Client, origin, app api.AppName, r *api.ResourceInfo) error {
-	tools := manifest.ToolsOf(r.Type)
-	dump, w := io.Pipe()
-	defer dump.Close() // ends the export
-	go func() { w.CloseWithError(dumpWhole(ctx, rack, origin, r.Name, w)) }()
-	var said bytes.Buffer
-	code, err := rack.Exec(ctx, app, client.Exec{Process: r.Process, Command: []string{"sh", "-c",
-		tools.Ready + "\n" + tools.Replace}}, client.Streams{In: dump, Err: &said})
-	if err == nil && code != 0 {
-		err = api.Errorf(api.CodeInternal, "the database refused the data with code %d: %s", code,
-			bytes.TrimSpace(said.Bytes()))
 	}
 	return err
 }

@@ -95,7 +95,7 @@ func (s CLI) deleteApp(ctx context.Context, app api.AppName, f deleteFlags) erro
 		if err := rack.DeleteApp(ctx, app); err != nil || !f.wait {
 			return "", err
 		}
-		return "", awaitGone(ctx, rack, app)
+		return "", s.awaitGone(ctx, rack, app)
 	})
 	if err != nil {
 		return err
@@ -132,23 +132,14 @@ func (s CLI) confirmDeletion(ctx context.Context, rack *client.Client, app api.A
 }
 
 // awaitGone waits until an app no longer exists.
-func awaitGone(ctx context.Context, rack *client.Client, app api.AppName) error {
-	tick := time.NewTicker(goneEvery)
-	defer tick.Stop()
-	for {
+func (s CLI) awaitGone(ctx context.Context, rack *client.Client, app api.AppName) error {
+	return s.Await(ctx, goneEvery, func() (bool, error) {
 		_, err := rack.App(ctx, app)
 		if api.CodeOf(err) == api.CodeNotFound {
-			return nil
+			return true, nil
 		}
-		if err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
-	}
+		return false, err
+	})
 }
 
 // printUndeleteHint prints how to restore a deleted app, if that is possible.

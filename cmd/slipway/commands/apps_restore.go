@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,7 +21,7 @@ func (s CLI) restoreAppCommand() *cobra.Command {
 		Long: "Replace the data of all databases and volumes of an app with those of a backup that\n" +
 			"`slipway apps backup` has made. The rack loads all parts beside the data in use, and then switches\n" +
 			"to all of them at once. If one part fails, nothing changes. The present data are backed up first. If\n" +
-			"you interrupt the command after that, the rack continues. The release does not change.",
+			"you interrupt the command, the rack continues. The release does not change.",
 		Example: "  slipway apps restore shop\n  slipway apps restore shop --backup before-import", Args: shell.Between(0, 1),
 		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
 			b, err := findAppBackup(ctx, rack, app, called)
@@ -53,26 +54,12 @@ type appRestored struct {
 
 func (s CLI) restoreApp(ctx context.Context, rack *client.Client, b *api.AppBackup, noBackup bool) error {
 	done := appRestored{Restored: b.ID}
-	if !noBackup {
-		before, err := s.backUpApp(ctx, rack, b.App, api.BackupSet{Before: b.ID})
-		switch code := api.CodeOf(err); {
-		case err == nil:
-			done.Before = before.ID
-		case ctx.Err() == nil && slices.Contains([]api.Code{api.CodeConflict, api.CodeNotFound, api.CodeInternal}, code):
-			s.Say("The restore goes on without it: %s", shell.OneLine(err.Error())) // a sick app is what restores are for
-		default:
-			return err
-		}
+	op, err := rack.BeginRestore(ctx, b.App, client.RestoreRequest{Backup: b.ID, Save: !noBackup})
+	if client.WithoutOperations(err) {
+		done.Before, err = s.restoreAppInSteps(ctx, rack, b, noBackup)
+	} else if err == nil {
+		done.Before, err = s.followAppRestore(ctx, rack, b, &op)
 	}
-	var parts []api.VolumeRecord
-	if err := s.Step("Restoring "+string(b.App), func() (_ string, err error) {
-		parts, err = s.switchData(ctx, rack, b, "")
-		return fmt.Sprintf("backup %s: %s", b.ID, partsLine(b)), err
-	}); err != nil {
-		return err
-	}
-	s.sayWayBack(b.App, done.Before, parts)
-	err := s.Step("Starting", func() (string, error) { return "", s.awaitRestored(ctx, rack, parts, true) })
 	if err != nil {
 		return err
 	}
@@ -84,35 +71,35 @@ func (s CLI) restoreApp(ctx context.Context, rack *client.Client, b *api.AppBack
 	return s.Print(done, shell.Nothing)
 }
 
-// switchData restores a backup into its app or into a clone, and returns the parts when all are in use.
-func (s CLI) switchData(
-	ctx context.Context, rack *client.Client, b *api.AppBackup, clone api.AppName,
-) ([]api.VolumeRecord, error) {
-	begun, err := rack.RestoreApp(ctx, b, clone)
+// followAppRestore follows the restore of an app. It returns the backup of the data that were replaced.
+func (s CLI) followAppRestore(
+	ctx context.Context, rack *client.Client, b *api.AppBackup, op *api.Operation,
+) (api.BackupID, error) {
+	before, err := s.awaitSaved(ctx, rack, op)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	return begun, s.awaitRestored(ctx, rack, begun, false)
-}
-
-// awaitRestored waits until the generations that a restore fills are in use, and with ready until they are served.
-// It brings the records up to date.
-func (s CLI) awaitRestored(ctx context.Context, rack *client.Client, begun []api.VolumeRecord, ready bool) error {
-	for i := range begun {
-		into := begun[i].Restore.Into.Number
-		now, err := s.awaitVolume(ctx, rack, &begun[i], func(v *api.VolumeStatus) (bool, error) {
-			if last := v.Restore; last != nil && last.Into.Number == into && last.Status == api.RestoreFailed {
-				return false, api.Errorf(api.CodeConflict, "%s was not restored: %s; no data of %s have changed", v.Name(),
-					last.Message, v.App)
-			}
-			return v.AwaitRestore(into, !ready || v.Ready || v.Idle, s.Now())
-		})
-		if err != nil {
-			return err
+	err = s.LongStep("Restoring "+string(b.App), func(line *shell.Activity) (string, error) {
+		err := s.followOperation(ctx, rack, op, line, func() bool { return op.Step == op.Steps })
+		if op.Reason != api.ReasonNotReady { // which comes after the switch
+			err = cmp.Or(err, op.Err())
 		}
-		begun[i] = now.VolumeRecord
+		return fmt.Sprintf("backup %s: %s", b.ID, partsLine(b)), err
+	})
+	if err != nil {
+		return "", err
 	}
-	return nil
+	all, _ := rack.VolumeRecords(ctx, b.App) // only for the advice
+	var parts []api.VolumeRecord
+	for _, r := range all {
+		if slices.Contains(op.Volumes, r.ID) {
+			parts = append(parts, r.VolumeRecord)
+		}
+	}
+	s.sayWayBack(b.App, before, parts)
+	return before, s.LongStep("Starting", func(line *shell.Activity) (string, error) {
+		return "", s.awaitOperation(ctx, rack, op, line)
+	})
 }
 
 func (s CLI) sayWayBack(app api.AppName, before api.BackupID, parts []api.VolumeRecord) {

@@ -28,7 +28,7 @@ func (s CLI) All() []*cobra.Command {
 		s.restartCommand(), s.risksCommand(), s.runCommand(), s.scaleCommand(), s.servicesCommand(), s.statusCommand(),
 		s.switchCommand(), s.alertsCommand(), s.logoutCommand(), s.openCommand(), s.whoamiCommand(),
 		s.teamsCommand(), s.loginsCommand(), s.visitCommand(),
-		s.jobsCommand(),
+		s.jobsCommand(), s.operationsCommand(),
 		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
 		s.pipelineCommand(), s.proposeCommand(), s.proposalsCommand(), s.workflowsCommand(), s.mcpCommand(),
 		s.previewsCommand(),

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -95,13 +94,17 @@ func (s CLI) attachDeployment(ctx context.Context, rack *client.Client, app api.
 	return s.WatchDeployment(ctx, rack, app, "", p.id)
 }
 
-// extendsAppName reports whether the name starts with the name of an existing app, as in shop-staging. Such a name is
-// not a typo.
-func (s CLI) extendsAppName(ctx context.Context, rack *client.Client, app api.AppName) bool {
-	apps, err := rack.Apps(ctx)
-	return err == nil && slices.ContainsFunc(apps, func(a api.AppInfo) bool {
-		return strings.HasPrefix(string(app), string(a.Name))
-	})
+// isTypo reports whether a name is close to that of an app. One that begins with such a name, as shop2 does, is meant.
+func isTypo(ctx context.Context, rack *client.Client, app api.AppName) bool {
+	apps, _ := rack.Apps(ctx) // the next call fails too
+	var known []string
+	for _, a := range apps {
+		if strings.HasPrefix(string(app), string(a.Name)) {
+			return false
+		}
+		known = append(known, string(a.Name))
+	}
+	return api.Nearest(string(app), known) != ""
 }
 
 // EnsureApp creates an app if it does not exist, unless its name was given with -a and looks like a typo of an
@@ -111,7 +114,7 @@ func (s CLI) EnsureApp(ctx context.Context, rack *client.Client, app api.AppName
 	if api.CodeOf(err) != api.CodeNotFound {
 		return err
 	}
-	if s.AppFlag != "" && strings.Contains(err.Error(), "did you mean") && !s.extendsAppName(ctx, rack, app) {
+	if s.AppFlag != "" && isTypo(ctx, rack, app) {
 		return api.Errorf(api.CodeNotFound, "%w; if it is a new app, run: slipway apps create %s", err, app)
 	}
 	return s.Step("Creating "+string(app), func() (string, error) {

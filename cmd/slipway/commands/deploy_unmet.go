@@ -19,7 +19,7 @@ const answerMax = 45 * time.Second
 // AWS refuses one, and prints a note for those that are not made yet.
 func (s CLI) reportUnmet(ctx context.Context, rack *client.Client, u api.DeploymentUpdate) error {
 	app := u.Deployment.App
-	unmet, err := awaitAnswers(ctx, rack, u)
+	unmet, err := s.awaitAnswers(ctx, rack, u)
 	if err != nil {
 		return fmt.Errorf("v%d is live, but the answer of AWS to its changes is not known: %w; see: slipway resources -a %s",
 			u.Release.Number, err, app)
@@ -44,22 +44,20 @@ func (s CLI) reportUnmet(ctx context.Context, rack *client.Client, u api.Deploym
 }
 
 // awaitAnswers returns what is unmet when no answer of AWS is due any more, or after answerMax.
-func awaitAnswers(ctx context.Context, rack *client.Client, u api.DeploymentUpdate) ([]api.UnmetOptions, error) {
-	due := func(o api.UnmetOptions) bool { return o.Status == api.UnmetAsked }
-	d, unmet := u.Deployment, u.Unmet
-	for end := time.Now().Add(answerMax); slices.ContainsFunc(unmet, due) && time.Now().Before(end); {
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(time.Second):
-		}
+func (s CLI) awaitAnswers(ctx context.Context, rack *client.Client, u api.DeploymentUpdate) ([]api.UnmetOptions, error) {
+	d, unmet, end := u.Deployment, u.Unmet, time.Now().Add(answerMax)
+	answered := func() bool {
+		return !slices.ContainsFunc(unmet, func(o api.UnmetOptions) bool { return o.Status == api.UnmetAsked })
+	}
+	if answered() {
+		return unmet, nil
+	}
+	err := s.Await(ctx, time.Second, func() (bool, error) {
 		err := rack.WatchDeployment(ctx, d.App, string(d.ID), func(now api.DeploymentUpdate) error {
 			unmet = now.Unmet
 			return nil
 		})
-		if err != nil && api.CodeOf(err) != api.CodeUnavailable { // the next leader asks AWS again
-			return nil, err
-		}
-	}
-	return unmet, nil
+		return err == nil && (answered() || time.Now().After(end)), err
+	})
+	return unmet, err
 }

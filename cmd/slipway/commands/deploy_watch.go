@@ -20,7 +20,7 @@ import (
 func (s CLI) WatchDeployment(ctx context.Context, rack *client.Client, app api.AppName, id string, idOnly bool) error {
 	board := s.newProgress()
 	var last api.DeploymentUpdate
-	err := s.Retry(ctx, false, func(heard func()) error {
+	err := s.Retry(ctx, id != "", func(heard func()) error {
 		err := rack.WatchDeployment(ctx, app, id, func(u api.DeploymentUpdate) error {
 			heard()
 			last, id = u, string(u.Deployment.ID)

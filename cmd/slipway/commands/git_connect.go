@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -126,19 +125,11 @@ func (s CLI) gitDeployCommand() *cobra.Command {
 
 // followRun prints each status of a run, and returns an error unless it ends as live.
 func (s CLI) followRun(ctx context.Context, rack *client.Client, run api.GitRun) error {
-	for told := ""; !run.Status.Ended(); {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(250 * time.Millisecond):
-		}
-		var info api.GitInfo
-		err := s.Retry(ctx, true, func(func()) (err error) {
-			info, err = connectionOf(ctx, rack, run.App)
-			return err
-		})
+	told := ""
+	err := s.Await(ctx, operationEvery, func() (bool, error) {
+		info, err := connectionOf(ctx, rack, run.App)
 		if err != nil {
-			return err
+			return false, err
 		}
 		for _, r := range info.Runs {
 			if r.Number == run.Number {
@@ -149,6 +140,10 @@ func (s CLI) followRun(ctx context.Context, rack *client.Client, run api.GitRun)
 			told = now
 			s.Say("Commit %.10s: %s", run.Commit, now)
 		}
+		return run.Status.Ended(), nil
+	})
+	if err != nil {
+		return err
 	}
 	if run.Status != api.RunLive {
 		return &shell.ExitError{Code: shell.ExitRolledBack,

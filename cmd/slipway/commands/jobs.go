@@ -30,7 +30,7 @@ func (s CLI) jobsCommand() *cobra.Command {
 		s.NewCommand(shell.Command{Use: "list", Short: "List jobs", Long: "List the jobs of an app, newest first.",
 			Example: "  slipway jobs list", Run: list}),
 		s.jobsRunCommand(), s.jobsLogsCommand(), s.queuesCommand(),
-		s.jobCommand("info", "Show a job", "Show the tasks of a job, why it waits, and when it will probably end.",
+		s.jobCommand("info", "Show a job", "Show what a job runs, why it waits, when it will probably end, and the node, time and memory of its last tries.",
 			func(_ context.Context, _ *client.Client, j api.JobInfo) error {
 				return s.Print(j, func() error { return s.printJob(j) })
 			}),
@@ -127,10 +127,12 @@ func (s CLI) printJob(j api.JobInfo) error {
 	var fields []string
 	for _, f := range [][2]string{
 		{"Id", string(j.ID)}, {"Name", string(j.Name)}, {"Status", string(j.Status)}, {"Cause", j.Cause},
-		{"Tasks", taskCounts(j)}, {"Waits", j.Wait.Text},
+		{"Command", j.Command}, {"Given", strings.Join(j.Given, ", ")}, {"Tasks", taskCounts(j)}, {"Waits", j.Wait.Text},
 		{"Succeeded", shell.Cut(j.SucceededTasks, 200)}, {"Failed", shell.Cut(j.FailedTasks, 200)},
 		{"Tries", fmt.Sprintf("%d for each task; %d were repeated, %d interrupted", j.Tries, j.Retried, j.Interrupted)},
 		{"Each", fmt.Sprintf("%s, %s, at most %s", j.CPU, j.Memory, shell.FormatDuration(j.Timeout))},
+		{"Longest", extremeText(&j, j.Longest, shell.FormatDuration(j.Longest.Took))},
+		{"Largest", extremeText(&j, j.Largest, j.Largest.PeakMemory.String())}, {"Memory", killedText(&j)},
 		{"Queue", string(j.Queue)}, {"Pool", string(j.Pool)}, {"Service", string(j.Service)}, {"Image", j.Image},
 		{"Release", string(j.Release)}, {"After", string(j.After)}, {"Key", j.Key},
 		{"Created", s.Ago(j.Created) + " by " + cmp.Or(prefixed("timer ", string(j.Timer)), j.Author)},
@@ -141,10 +143,57 @@ func (s CLI) printJob(j api.JobInfo) error {
 			fields = append(fields, f[0], shell.OneLine(f[1]))
 		}
 	}
-	if err := s.PrintFields(fields...); err != nil || len(j.Failures) == 0 {
+	if err := cmp.Or(s.PrintFields(fields...), s.printTries(j.Tried)); err != nil || len(j.Failures) == 0 {
 		return err
 	}
 	return s.Println("\n" + failuresText(j))
+}
+
+// extremeText names the try of a job that has the most of something; "" if it has only one task.
+func extremeText(j *api.JobInfo, try api.TaskTry, most string) string {
+	if try.Process == "" || j.Tasks == 1 {
+		return ""
+	}
+	return fmt.Sprintf("%s, task %d on node %s", most, try.Task, try.Node)
+}
+
+// killedText says that tasks ran on after a kill for lack of memory; "" if none did.
+func killedText(j *api.JobInfo) string {
+	if j.Killed == 0 {
+		return ""
+	}
+	return fmt.Sprintf("in %d of its tries, the kernel killed a process for lack of memory; their results may be incomplete",
+		j.Killed)
+}
+
+// triesShown is how many tries are printed, the last ones.
+const triesShown = 20
+
+func (s CLI) printTries(all []api.TaskTry) error {
+	if len(all) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, t := range all[max(0, len(all)-triesShown):] {
+		result, took, peak := string(t.Result), "", ""
+		if t.Result == api.TaskFailed && t.Exit != 0 {
+			result += fmt.Sprintf(" (exit %d)", t.Exit)
+		}
+		if t.Kills > 0 {
+			result += ", a part was killed"
+		}
+		if !t.Started.IsZero() {
+			took = shell.FormatDuration(t.Took)
+		}
+		if t.PeakMemory > 0 {
+			peak = t.PeakMemory.String()
+		}
+		rows = append(rows, []string{strconv.Itoa(t.Task), strconv.Itoa(t.Try), string(t.Process), t.Node, result, took, peak})
+	}
+	if err := s.Println(""); err != nil {
+		return err
+	}
+	return s.Table([]string{"TASK", "TRY", "PROCESS", "NODE", "RESULT", "TIME", "PEAK MEMORY"}, rows)
 }
 
 // prefixed returns a text with a prefix, or "" if it is empty.
@@ -159,7 +208,8 @@ func prefixed(prefix, text string) string {
 func failuresText(j api.JobInfo) string {
 	var lines []string
 	for _, f := range j.Failures[:min(len(j.Failures), failuresShown)] {
-		lines = append(lines, fmt.Sprintf("task %d, try %d: %s", f.Task, f.Try, shell.OneLine(f.Message)))
+		lines = append(lines, fmt.Sprintf("task %d, try %d%s: %s", f.Task, f.Try, prefixed(", on node ", f.Node),
+			shell.OneLine(f.Message)))
 		for _, line := range f.Lines {
 			lines = append(lines, "  "+shell.OneLine(line))
 		}

@@ -155,6 +155,9 @@ func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
 	if err != nil {
 		return err
 	}
+	if j.Existed {
+		fmt.Fprintf(s.Err, "job %s exists already with this key, since %s; nothing new runs\n", j.ID, s.Ago(j.Created))
+	}
 	if f.detach {
 		return s.Print(j, func() error { return s.Println(string(j.ID)) })
 	}

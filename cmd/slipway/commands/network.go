@@ -59,7 +59,7 @@ func (s CLI) closeCommand(closed bool, command shell.Command) *cobra.Command {
 		}
 		var n api.Network
 		if err := s.Step("Waiting for the nodes", func() (string, error) {
-			n, err = awaitRules(ctx, rack)
+			n, err = s.awaitRules(ctx, rack)
 			return "", err
 		}); err != nil {
 			return err
@@ -111,24 +111,20 @@ func (s CLI) noteClosed(n *api.Network, apps []string, outgoing, closed bool) {
 const rulesTries, rulesPause = 40, 250 * time.Millisecond
 
 // awaitRules waits until all nodes enforce the newest rules.
-func awaitRules(ctx context.Context, rack *client.Client) (api.Network, error) {
-	within, cancel := context.WithTimeout(ctx, 2*rulesTries*rulesPause)
-	defer cancel()
-	for try := 1; ; try++ {
-		n, err := rack.Network(ctx, "")
-		if err != nil || len(n.Behind) == 0 {
-			return n, err
+func (s CLI) awaitRules(ctx context.Context, rack *client.Client) (n api.Network, err error) {
+	tries := 0
+	err = s.Await(ctx, rulesPause, func() (_ bool, err error) {
+		if n, err = rack.Network(ctx, ""); err != nil || len(n.Behind) == 0 {
+			return err == nil, err
 		}
-		select {
-		case <-time.After(rulesPause):
-			if try < rulesTries {
-				continue
-			}
-		case <-within.Done():
+		tries++
+		if tries < rulesTries {
+			return false, nil
 		}
-		return n, api.Errorf(api.CodeUnavailable, "the rack has the change, but not every node enforces it yet: %s; "+
+		return true, api.Errorf(api.CodeUnavailable, "the rack has the change, but not every node enforces it yet: %s; "+
 			"a node does as soon as it is back, see: slipway nodes", nodesBehindText(n.Behind))
-	}
+	})
+	return n, err
 }
 
 // namedNodesMax is how many nodes a text names.

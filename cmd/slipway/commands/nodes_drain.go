@@ -144,8 +144,7 @@ func (s CLI) sayDrained(info api.NodeInfo, plan api.DrainPlan, took time.Duratio
 			s.Say("    %s", shell.OneLine(why))
 		}
 	}
-	s.Say("Do not remove the node: this data would be lost. What stops there, as in a reboot, starts again only after: slipway nodes uncordon %s",
-		n.ID)
+	s.Say("Do not remove the node: this data would be lost. To use it again: slipway nodes uncordon %s", n.ID)
 }
 
 // printDrainPlan prints what a drain would do, as progress.
@@ -206,22 +205,7 @@ func copiesHave(copies int) string {
 func (w *drainWatch) await(ctx context.Context) error {
 	s, n := w.s, w.info.Node
 	w.running = w.leaving(w.info.Processes)
-	err := s.Retry(ctx, true, func(heard func()) error {
-		tick := time.NewTicker(drainEvery)
-		defer tick.Stop()
-		for {
-			empty, err := w.poll(ctx)
-			if err != nil || empty {
-				return err
-			}
-			heard()
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-tick.C:
-			}
-		}
-	})
+	err := s.Await(ctx, drainEvery, func() (bool, error) { return w.poll(ctx) })
 	if ctx.Err() != nil {
 		fmt.Fprintf(s.Err,
 			"The drain continues; follow it with: slipway nodes drain %s; cancel it with: slipway nodes uncordon %s\n", n.ID,
@@ -255,7 +239,9 @@ func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 	for _, id := range slices.Sorted(maps.Keys(w.running)) {
 		if p := w.running[id]; there[id].ID == "" {
 			w.changed = w.s.Now()
-			w.s.Say("%s/%s %s has left, %d to go", p.App, p.Service, id, len(there))
+			if p.Kind != api.KindPurge {
+				w.s.Say("%s/%s %s has left, %d to go", p.App, p.Service, id, len(there))
+			}
 		}
 	}
 	w.running = there

@@ -114,7 +114,11 @@ func (s CLI) afterPromotion(
 	ctx context.Context, rack *client.Client, app api.AppName, d api.Deployment, p PromoteFlags,
 ) error {
 	if !p.notesPrinted {
-		r, err := rack.Release(ctx, app, string(d.Release))
+		var r api.ReleaseInfo
+		err := s.Retry(ctx, true, func(func()) (err error) {
+			r, err = rack.Release(ctx, app, string(d.Release))
+			return err
+		})
 		if err != nil {
 			return err
 		}

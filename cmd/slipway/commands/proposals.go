@@ -159,29 +159,27 @@ func (s CLI) followProposal(
 	ctx context.Context, rack *client.Client, app api.AppName, id api.ProposalID, flags PromoteFlags,
 ) error {
 	var p api.Proposal
-	for said := ""; ; {
-		err := s.Retry(ctx, true, func(func()) (err error) {
-			p, err = rack.Proposal(ctx, app, id, false)
-			return err
-		})
-		if err != nil {
-			return err
+	said := ""
+	err := s.Await(ctx, proposalPoll, func() (_ bool, err error) {
+		if p, err = rack.Proposal(ctx, app, id, false); err != nil {
+			return false, err
 		}
 		i := slices.IndexFunc(p.Gates, func(g api.Gate) bool { return !g.Open })
 		if p.Status != api.ProposalWaiting || i >= 0 && (!flags.Wait || p.Closed(api.GateApproval) ||
 			p.Closed(api.GateFreeze) || p.Closed(api.GateWait) || p.Closed(api.GateReceipt)) {
-			break
+			return true, nil
 		}
 		if i >= 0 && p.Gates[i].Text != said {
 			said = p.Gates[i].Text
 			s.Say("Waiting: %s", shell.OneLine(said))
 		}
-		select {
-		case <-ctx.Done():
+		return false, nil
+	})
+	if err != nil {
+		if ctx.Err() != nil {
 			s.printFollowHint("proposal", "proposals info "+string(id), app)
-			return ctx.Err()
-		case <-time.After(proposalPoll):
 		}
+		return err
 	}
 	if err := p.Unfinished(); err != nil {
 		return err

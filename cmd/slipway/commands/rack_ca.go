@@ -116,25 +116,19 @@ func pendingMachines(all []api.Authority) (out []api.Laggard) {
 }
 
 // awaitRotation waits until only one CA is left, and prints what it waits for whenever that changes.
-func (s CLI) awaitRotation(ctx context.Context, rack *client.Client) ([]api.Authority, error) {
-	tick := time.NewTicker(rotateEvery)
-	defer tick.Stop()
+func (s CLI) awaitRotation(ctx context.Context, rack *client.Client) (all []api.Authority, err error) {
 	told := ""
-	for {
-		all, err := rack.Authorities(ctx)
-		if err != nil || len(all) < 2 {
-			return all, err
+	err = s.Await(ctx, rotateEvery, func() (_ bool, err error) {
+		if all, err = rack.Authorities(ctx); err != nil || len(all) < 2 {
+			return err == nil, err
 		}
 		if now := rotationStatus(all); now != told {
 			s.Say("%s", shell.OneLine(now))
 			told = now
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-tick.C:
-		}
-	}
+		return false, nil
+	})
+	return all, err
 }
 
 // rotationStatus describes what the replacement waits for.

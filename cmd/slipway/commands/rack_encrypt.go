@@ -102,28 +102,28 @@ func (s CLI) switchEncryption(
 	ctx context.Context, rack *client.Client, on bool, limit time.Duration,
 ) (api.Encryption, error) {
 	e, err := rack.SetEncryption(ctx, on)
-	if err == nil && len(e.Wait) > 0 {
-		s.Say("Switching the nodes")
+	if err != nil || len(e.Wait) == 0 {
+		return e, err
 	}
-	tick, end := time.Tick(encryptEvery), time.After(limit)
-	lasted := map[string]time.Duration{}
-	for ; err == nil && e.On == on && len(e.Wait) > 0; e, err = rack.Encryption(ctx) {
+	s.Say("Switching the nodes")
+	end, lasted := time.Now().Add(limit), map[string]time.Duration{}
+	err = s.Await(ctx, encryptEvery, func() (_ bool, err error) {
+		switch e, err = rack.Encryption(ctx); {
+		case err != nil:
+			return false, err
+		case e.On != on:
+			return true, api.Errorf(api.CodeConflict, "somebody has switched the encryption back; see: slipway events")
+		case len(e.Wait) > 0 && time.Now().After(end):
+			return true, fmt.Errorf("%w; the rack goes on by itself, see: slipway rack encrypt", unswitched(e))
+		}
 		for _, why := range e.Wait {
-			if lasted[why] += encryptEvery; lasted[why] == encryptQuiet {
+			lasted[why] += encryptEvery
+			if lasted[why] == encryptQuiet {
 				s.Say("waiting: %s", shell.OneLine(why))
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return e, ctx.Err()
-		case <-end:
-			return e, fmt.Errorf("%w; the rack goes on by itself, see: slipway rack encrypt", unswitched(e))
-		case <-tick:
-		}
-	}
-	if err == nil && e.On != on {
-		err = api.Errorf(api.CodeConflict, "somebody has switched the encryption back; see: slipway events")
-	}
+		return len(e.Wait) == 0, nil
+	})
 	return e, err
 }
 

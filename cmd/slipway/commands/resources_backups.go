@@ -57,17 +57,15 @@ func (s CLI) awaitBackup(
 		if b, err = begin(); err != nil {
 			return "", err
 		}
-		tick := time.NewTicker(backupEvery)
-		defer tick.Stop()
-		for b.Status == api.BackupRunning {
-			select {
-			case <-ctx.Done():
-				return "", ctx.Err()
-			case <-tick.C:
+		err := s.Await(ctx, backupEvery, func() (bool, error) {
+			now, err := findBackup(ctx, rack, app, b.ID)
+			if err == nil {
+				b = now
 			}
-			if b, err = findBackup(ctx, rack, app, b.ID); err != nil {
-				return "", err
-			}
+			return b.Status != api.BackupRunning, err
+		})
+		if err != nil {
+			return "", err
 		}
 		if !b.Status.Kept() {
 			return "", api.Errorf(api.CodeInternal, "backup %s %s: %s", b.ID, b.Status, b.Message)

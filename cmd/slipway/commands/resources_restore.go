@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -56,7 +55,7 @@ const restoreHelp = `Replace all data of a database with that of a backup (defau
 has made). The database need not run, and its node may be lost. The rack loads the backup into a new
 volume on any node, and switches to it only when that has succeeded. The old volume is kept for a
 day, see: slipway volumes. If the database runs, its data is also backed up first. If you interrupt
-the command after that, the rack continues.
+the command, the rack continues; see: slipway operations
 
 Postgres can also be restored to any second of the window that slipway resources info shows, without
 a backup first. If its data is lost, the default is the latest moment, unless a backup is newer.
@@ -120,39 +119,50 @@ func (r restore) noteBackup() {
 	}
 }
 
-func (r restore) run(ctx context.Context, noBackup bool) (done restored, err error) {
-	done = restored{Resource: r.into, Restored: r.backup.ID}
-	if !noBackup {
-		if done.Before, err = r.saveFirst(ctx); client.WithoutGenerations(err) {
-			done.Before, err = r.inPlace(ctx)
-			return done, err
-		} else if err != nil {
-			return done, err
-		}
+func (r restore) run(ctx context.Context, noBackup bool) (restored, error) {
+	op, err := r.rack.BeginRestore(ctx, r.app, client.RestoreRequest{Backup: r.backup.ID, Resource: r.into, Save: !noBackup})
+	if client.WithoutOperations(err) {
+		return r.runInSteps(ctx, noBackup)
 	}
-	return r.fill(ctx, done, func() (api.VolumeRecord, error) {
-		return r.rack.StartRestore(ctx, r.app, r.backup.ID, r.into)
+	done := restored{Resource: r.into, Restored: r.backup.ID}
+	if err == nil {
+		done.Before, err = r.awaitSaved(ctx, r.rack, &op)
+	}
+	if err != nil {
+		return done, err
+	}
+	return r.finish(&done, func(line *shell.Activity) (api.VolumeStatus, error) {
+		return r.awaitData(ctx, r.rack, &op, line)
 	})
 }
 
 // fill calls begin, which starts a restore into a new generation, and waits until the database runs on that.
 func (r restore) fill(ctx context.Context, done restored, begin func() (api.VolumeRecord, error)) (restored, error) {
-	var now api.VolumeStatus
-	err := r.Step("Restoring "+string(r.into), func() (string, error) {
+	return r.finish(&done, func(line *shell.Activity) (api.VolumeStatus, error) {
 		begun, err := begin()
 		if err != nil {
-			return "", err
+			return api.VolumeStatus{}, err
 		}
 		if p := begun.Restore.Point; p != nil {
 			done.At, done.Restored = p.At, p.Base
 		}
-		now, err = r.awaitVolume(ctx, r.rack, &begun, func(v *api.VolumeStatus) (bool, error) {
+		return r.awaitChange(ctx, r.rack, &begun, begun.Restore.Course, line, func(v *api.VolumeStatus) (bool, error) {
 			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready, r.Now())
 		})
-		return fmt.Sprintf("%s, on node %s", begun.Restore.Source(), now.Current.NodeName), err
+	})
+}
+
+// finish calls await, which returns when the restored data are in use, and says how to go back.
+func (r restore) finish(done *restored, await func(*shell.Activity) (api.VolumeStatus, error)) (restored, error) {
+	var now api.VolumeStatus
+	err := r.LongStep("Restoring "+string(r.into), func(line *shell.Activity) (_ string, err error) {
+		if now, err = await(line); err != nil {
+			return "", err
+		}
+		return fmt.Sprintf("%s, on node %s", now.Restore.Source(), now.Current.NodeName), nil
 	})
 	if err != nil {
-		return done, err
+		return *done, err
 	}
 	done.Generation, done.Node = now.Current.Number, now.Current.NodeName
 	if r.backup.Partial() {
@@ -160,49 +170,7 @@ func (r restore) fill(ctx context.Context, done restored, begin func() (api.Volu
 	}
 	r.sayKept(&now, string(r.into))
 	r.adviseRackBackup()
-	return done, nil
-}
-
-// saveFirst backs up the data that the restore replaces, if that is possible: a sick database is what restores are for.
-func (r restore) saveFirst(ctx context.Context) (api.BackupID, error) {
-	begun, err := r.rack.PrepareRestore(ctx, r.app, r.backup.ID, r.into)
-	if err != nil || begun.ID == "" {
-		return "", err
-	}
-	b, err := r.awaitBackup(ctx, r.rack, r.app, "Backing up "+string(r.into),
-		func() (api.Backup, error) { return begun, nil })
-	if b.Status == api.BackupFailed || b.Status == api.BackupDamaged {
-		r.Say("The restore goes on without it: %s", shell.OneLine(err.Error()))
-		return "", nil
-	}
-	return b.ID, err
-}
-
-// inPlace restores in a rack whose volumes have no generations. It returns the backup of the data that were replaced.
-// Such a rack lets that backup push out the oldest one.
-func (r restore) inPlace(ctx context.Context) (api.BackupID, error) {
-	kept, err := r.rack.Backups(ctx, r.app)
-	if err != nil {
-		return "", err
-	}
-	kept = slices.DeleteFunc(kept, func(b api.Backup) bool {
-		return b.Resource.Service() != r.into.Service() || !b.Status.Kept()
-	})
-	if len(kept) == api.BackupsDefault && kept[len(kept)-1].ID == r.backup.ID {
-		return "", api.Errorf(api.CodeConflict,
-			"backup %s is the oldest, and this rack would delete it when it backs up the present data; nothing was changed; delete another backup first, or upgrade the rack: slipway rack upgrade", r.backup.ID)
-	}
-	before, err := r.backUp(ctx, r.rack, r.app, r.into)
-	if err != nil {
-		return "", fmt.Errorf("%w; to restore a database that cannot be backed up, upgrade the rack: slipway rack upgrade",
-			err)
-	}
-	if err := r.Step("Restoring "+string(r.into), func() (string, error) {
-		return "", r.rack.Restore(ctx, r.app, r.backup.ID, r.into)
-	}); err != nil {
-		return "", fmt.Errorf("%w; the old data of %s is in backup %s", err, r.into, before.ID)
-	}
-	return before.ID, nil
+	return *done, nil
 }
 
 // chooseBackup returns the named backup, or else the newest proved one. Those that restores have made do not count:

@@ -66,25 +66,25 @@ type upgraded struct {
 func (s CLI) followUpgrade(ctx context.Context, rack *client.Client, begun *api.VolumeRecord) error {
 	up := begun.Restore.Upgrade
 	done := upgraded{Resource: begun.Name(), From: up.From, To: up.To.Image, Generation: begun.Restore.Into.Number}
-	var now api.VolumeStatus
-	await := func(enough func(*api.VolumeStatus) bool) (err error) {
-		now, err = s.awaitVolume(ctx, rack, begun, func(v *api.VolumeStatus) (bool, error) {
-			more, err := v.AwaitRestore(done.Generation, v.Ready, s.Now())
-			return more && !enough(v), err
+	more := func(v *api.VolumeStatus) (bool, error) { return v.AwaitRestore(done.Generation, v.Ready, s.Now()) }
+	err := s.Step("Checking "+done.Resource+" with "+done.To, func() (string, error) {
+		_, err := s.awaitVolume(ctx, rack, begun, func(v *api.VolumeStatus) (bool, error) {
+			again, err := more(v)
+			return again && v.Restoring() && !v.Isolated(), err
 		})
+		return "", err
+	})
+	if err != nil {
 		return err
 	}
-	if err := s.Step("Checking "+done.Resource+" with "+done.To, func() (string, error) {
-		return "", await(func(v *api.VolumeStatus) bool { return v.Isolated() || !v.Restoring() })
-	}); err != nil {
-		return err
-	}
+	var now api.VolumeStatus
 	seen := s.Now()
-	if err := s.Step("Copying its data", func() (string, error) {
-		err := await(func(*api.VolumeStatus) bool { return false })
+	err = s.LongStep("Copying its data", func(line *shell.Activity) (_ string, err error) {
+		now, err = s.awaitChange(ctx, rack, begun, begun.Restore.Course, line, more)
 		done.Pause = s.Now().Sub(seen)
 		return "it was down for about " + shell.FormatDuration(done.Pause), err
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	if done.Notes = now.Restore.Message; done.Notes != "" {

@@ -71,21 +71,14 @@ const KilledCode = 128 + 9
 func (s CLI) printKillReason(ctx context.Context, rack *client.Client, app api.AppName, id api.ProcessID) {
 	ctx, cancel := context.WithTimeout(ctx, reportMax)
 	defer cancel()
-	for {
+	_ = s.Await(ctx, nodeEvery, func() (bool, error) { // after an error, the exit code has to be enough
 		p, err := rack.Process(ctx, app, id)
-		if err != nil {
-			return // the exit code has to be enough
-		}
-		if p.Message != "" && !p.Ended.IsZero() {
+		known := p.Message != "" && !p.Ended.IsZero()
+		if known {
 			fmt.Fprintf(s.Err, "process %s: %s\n", id, shell.Clean(p.Message))
-			return
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(nodeEvery):
-		}
-	}
+		return known || err != nil, err
+	})
 }
 
 // commandLine parses a command. A single argument with spaces is split into words, as in a manifest. Otherwise each
@@ -125,32 +118,30 @@ const (
 // awaitNode waits until a one-off has a node, and prints what it waits for. If ctx ends first, it stops the one-off,
 // which would otherwise start later with nobody attached.
 func (s CLI) awaitNode(ctx context.Context, rack *client.Client, app api.AppName, p api.ProcessInfo) error {
-	tick := time.NewTicker(nodeEvery)
-	defer tick.Stop()
-	told := ""
-	for began := s.Now(); p.Status == api.StatePending.String(); {
-		if why := cmp.Or(shell.OneLine(p.Message), "no node has taken it yet"); s.Now().Sub(began) > reasonDelay &&
-			why != told {
+	pending := api.StatePending.String()
+	if p.Status != pending {
+		return nil
+	}
+	began, told := s.Now(), ""
+	err := s.Await(ctx, nodeEvery, func() (bool, error) {
+		now, err := rack.Process(ctx, app, p.ID)
+		if err != nil || now.Status != pending {
+			return err == nil, err
+		}
+		why := cmp.Or(shell.OneLine(now.Message), "no node has taken it yet")
+		if s.Now().Sub(began) > reasonDelay && why != told {
 			told = why
 			fmt.Fprintf(s.Err, "process %s waits: %s\n", p.ID, why)
 		}
-		select {
-		case <-ctx.Done():
-			leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
-			defer cancel()
-			if err := rack.StopProcess(leaving, app, p.ID); err != nil {
-				return fmt.Errorf("stop process %s after the connection ended: %w", p.ID, err)
-			}
-			return ctx.Err()
-		case <-tick.C:
-		}
-		now, err := rack.Process(ctx, app, p.ID)
-		if err != nil && ctx.Err() == nil {
-			return err
-		}
-		if err == nil {
-			p = now
-		}
+		return false, nil
+	})
+	if err == nil || ctx.Err() == nil {
+		return err
 	}
-	return nil
+	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	if err := rack.StopProcess(leaving, app, p.ID); err != nil {
+		return fmt.Errorf("stop process %s after the connection ended: %w", p.ID, err)
+	}
+	return ctx.Err()
 }

@@ -23,13 +23,11 @@ const (
 func (s CLI) awaitConverged(
 	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
 ) error {
-	tick := time.NewTicker(convergeEvery)
-	defer tick.Stop()
 	began, waits := s.Now(), map[api.ServiceName]time.Time{}
-	for {
+	return s.Await(ctx, convergeEvery, func() (bool, error) {
 		missing, err := s.unconverged(ctx, rack, app, only, old)
 		if err != nil || missing == nil {
-			return err
+			return err == nil, err
 		}
 		if missing.Waiting == "" {
 			clear(waits)
@@ -39,17 +37,14 @@ func (s CLI) awaitConverged(
 		then := fmt.Sprintf(convergeHint, missing.Name, app)
 		switch since := waits[missing.Name]; {
 		case !since.IsZero() && s.Now().Sub(since) > noRoomMax:
-			return api.Errorf(api.CodeConflict, "%s: %d of %d ready: %s; %s", missing.Name, missing.Ready,
+			return true, api.Errorf(api.CodeConflict, "%s: %d of %d ready: %s; %s", missing.Name, missing.Ready,
 				missing.Count, missing.Waiting, then)
 		case s.Now().Sub(began) > convergeMax:
-			return fmt.Errorf("%s: %d of %d ready after %s; %s", missing.Name, missing.Ready, missing.Count, convergeMax, then)
+			return true, fmt.Errorf("%s: %d of %d ready after %s; %s", missing.Name, missing.Ready, missing.Count,
+				convergeMax, then)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
-	}
+		return false, nil
+	})
 }
 
 // unconverged returns a service that is not yet in the desired state, or nil.

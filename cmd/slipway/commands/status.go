@@ -24,13 +24,7 @@ func (s CLI) statusCommand() *cobra.Command {
 }
 
 func (s CLI) status(ctx context.Context) error {
-	app := api.AppName(s.AppFlag)
-	if app != "" {
-		if err := api.CheckName("app", s.AppFlag); err != nil {
-			return shell.Usage("%w", err)
-		}
-	}
-	rack, err := s.Connect(ctx)
+	rack, app, err := s.connectFor(ctx)
 	if err != nil {
 		return err
 	}

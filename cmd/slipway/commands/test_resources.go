@@ -112,24 +112,18 @@ func (t *testResources) awaitRunning(ctx context.Context, p api.ProcessInfo) (ap
 	if err := New(t.Shell).awaitNode(ctx, t.rack, t.app, p); err != nil {
 		return p, err
 	}
-	tick := time.NewTicker(nodeEvery)
-	defer tick.Stop()
-	for {
+	err := t.Await(ctx, nodeEvery, func() (bool, error) {
 		now, err := t.rack.Process(ctx, t.app, p.ID)
-		switch {
-		case err != nil:
-			return p, err
-		case now.Status == api.StateRunning.String() && now.Addr != "":
-			return now, nil
-		case !now.Ended.IsZero():
-			return now, api.Errorf(api.CodeConflict, "process %s ended: %s", p.ID, cmp.Or(now.Message, now.Status))
+		if err != nil {
+			return false, err
 		}
-		select {
-		case <-ctx.Done():
-			return p, ctx.Err()
-		case <-tick.C:
+		p = now
+		if !p.Ended.IsZero() {
+			return true, api.Errorf(api.CodeConflict, "process %s ended: %s", p.ID, cmp.Or(p.Message, p.Status))
 		}
-	}
+		return p.Status == api.StateRunning.String() && p.Addr != "", nil
+	})
+	return p, err
 }
 
 // awaitReady waits until a database accepts connections.

@@ -27,7 +27,7 @@ func (s CLI) volumesCommand() *cobra.Command {
 		s.NewCommand(shell.Command{Use: "list", Short: "List volumes and their generations", Long: long,
 			Example: "  slipway volumes list", Run: list}),
 		s.backUpVolumesCommand(), s.volumeBackupsCommand(), s.restoreVolumesCommand(), s.moveVolumesCommand(),
-		s.giveUpCommand(), s.revertCommand(),
+		s.giveUpCommand(), s.revertCommand(), s.pruneVolumesCommand(),
 	)
 	return c
 }
@@ -52,6 +52,9 @@ func (s CLI) listVolumes(ctx context.Context) error {
 		for _, v := range all {
 			if v.Loss != nil && !v.Restoring() {
 				s.Say("Note: %s", v.Loss)
+			}
+			if v.WaitsFor != nil && v.Waiting == "" {
+				s.Say("Note: %s waits: %s; see: slipway operations -a %s", v.Name(), shell.OneLine(v.WaitsFor.Text), app)
 			}
 			if r := v.Restore; r != nil && r.Status == api.RestoreFailed && s.Now().Sub(r.Ended) < api.KeptGeneration {
 				what := fmt.Sprintf("restore of %s into %s", r.Backup, v.Name())
@@ -310,41 +313,35 @@ func (s CLI) findVolume(
 	return rack, append(fitting, named...)[0], nil
 }
 
-// awaitVolume looks at a volume until more returns false or an error. It goes on when the rack was away for a while.
+// awaitVolume looks at a volume until more returns false or an error.
 func (s CLI) awaitVolume(
 	ctx context.Context, rack *client.Client, r *api.VolumeRecord, more func(*api.VolumeStatus) (bool, error),
 ) (now api.VolumeStatus, err error) {
-	waiting := ""
-	err = s.Retry(ctx, true, func(heard func()) error {
-		tick := time.NewTicker(backupEvery)
-		defer tick.Stop()
-		for {
-			all, err := rack.VolumeRecords(ctx, r.App)
-			if err != nil {
-				return err
-			}
-			heard()
-			i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.ID == r.ID })
-			if i < 0 {
-				return api.Errorf(api.CodeNotFound, "the volume of %s was deleted", r.Name())
-			}
-			if now = all[i]; now.Waiting != "" && now.Waiting != waiting {
-				waiting = now.Waiting
-				what := r.Name()
-				if r.Resource != "" {
-					what = "a second " + what
-				}
-				s.Say("Waiting for a node with room for %s: %s", what, shell.OneLine(waiting))
-			}
-			if again, err := more(&now); err != nil || !again {
-				return err
-			}
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-tick.C:
-			}
+	told := ""
+	err = s.Await(ctx, backupEvery, func() (bool, error) {
+		all, err := rack.VolumeRecords(ctx, r.App)
+		if err != nil {
+			return false, err
 		}
+		i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.ID == r.ID })
+		if i < 0 {
+			return true, api.Errorf(api.CodeNotFound, "the volume of %s was deleted", r.Name())
+		}
+		now = all[i]
+		if why := awaited(&now); why != "" && why != told {
+			told = why
+			s.Say("Waiting: %s", shell.OneLine(why))
+		}
+		again, err := more(&now)
+		return !again || err != nil, err
 	})
 	return now, err
+}
+
+// awaited returns what the restore, upgrade or move of a record waits for; "" for nothing.
+func awaited(v *api.VolumeStatus) string {
+	if v.WaitsFor != nil {
+		return v.WaitsFor.Text
+	}
+	return prefixed("no node has room: ", v.Waiting) // in an older rack
 }

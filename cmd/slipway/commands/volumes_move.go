@@ -17,7 +17,7 @@ func (s CLI) moveVolumesCommand() *cobra.Command {
 		Long: "Move the volumes of a service or database to another node. The rack copies them while it runs, stops it,\n" +
 			"copies the rest, and starts it on the new node. Requests wait in that pause; connections to a database\n" +
 			"end. The old copy is kept for a day. If anything fails, it goes on with the old data. If you interrupt\n" +
-			"the command, the rack continues.",
+			"the command, the rack continues; see: slipway operations",
 		Example: "  slipway volumes move web --node n2\n  slipway volumes move database",
 		Run:     func(ctx context.Context, args []string) error { return s.moveVolume(ctx, args[0], node, yes) },
 	})
@@ -39,12 +39,12 @@ func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error 
 			return err
 		}
 	}
-	err = s.Step("Moving "+owner, func() (string, error) {
+	err = s.LongStep("Moving "+owner, func(line *shell.Activity) (string, error) {
 		begun, err := rack.MoveVolume(ctx, v.App, v.ID, node)
 		if err != nil {
 			return "", err
 		}
-		v, err = s.awaitVolume(ctx, rack, &begun, func(now *api.VolumeStatus) (bool, error) {
+		v, err = s.awaitChange(ctx, rack, &begun, begun.Move.Course, line, func(now *api.VolumeStatus) (bool, error) {
 			return now.AwaitMove(begun.Move.Into.Number, now.Ready || now.Idle, s.Now())
 		})
 		if err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -66,12 +65,7 @@ func (r *volumeRestore) run(ctx context.Context, args []string) error {
 			return err
 		}
 	}
-	before, err := r.saveFirst(ctx, rack, app, source, b.ID)
-	if err != nil {
-		return fmt.Errorf("%w; nothing was restored; to go on without a backup, add --no-backup", err)
-	}
-	now, err := r.restoreVolume(ctx, rack, app, ownerOf(source),
-		client.VolumeRestore{From: source.App, Volume: source.ID, Backup: b.ID, Path: r.path})
+	now, before, err := r.restore(ctx, rack, app, source, b.ID)
 	if err != nil {
 		return err
 	}
@@ -85,40 +79,28 @@ func (r *volumeRestore) run(ctx context.Context, args []string) error {
 	return r.Print(now.VolumeRecord, shell.Nothing)
 }
 
-// saveFirst backs up the volumes in which a path is about to be replaced. A restore of all keeps the old generation.
-func (r *volumeRestore) saveFirst(
+// restore restores a backup of volumes into an app, and waits until the service is ready, if it should run. Only a path
+// needs a backup before: a restore of all keeps the old generation.
+func (r *volumeRestore) restore(
 	ctx context.Context, rack *client.Client, app api.AppName, source *api.VolumeStatus, chosen api.BackupID,
-) (api.BackupID, error) {
-	if r.path == "" || r.noBackup {
-		return "", nil
-	}
-	all, err := rack.VolumeRecords(ctx, app)
-	for _, v := range all {
-		alike := v.Service == source.Service && v.Slot == source.Slot ||
-			slices.ContainsFunc(v.Shared, func(name string) bool { return slices.Contains(source.Shared, name) })
-		if v.Loss == nil && (v.ID == source.ID || app != source.App && alike) {
-			b, err := r.backUpVolume(ctx, rack, &v, chosen)
-			return b.ID, err
-		}
-	}
-	return "", err // the rack says why there is nothing to restore into
-}
-
-// restoreVolume restores a backup of volumes into an app, and waits until the service is ready, if it should run.
-func (s CLI) restoreVolume(
-	ctx context.Context, rack *client.Client, app api.AppName, name string, what client.VolumeRestore,
-) (now api.VolumeStatus, err error) {
-	err = s.Step("Restoring the volumes of "+name, func() (string, error) {
-		begun, err := rack.RestoreVolume(ctx, app, what)
-		if err != nil {
-			return "", err
-		}
-		now, err = s.awaitVolume(ctx, rack, &begun, func(v *api.VolumeStatus) (bool, error) {
-			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready || v.Idle, s.Now())
-		})
-		return fmt.Sprintf("backup %s, on node %s", begun.Restore.Backup, now.Current.NodeName), err
+) (now api.VolumeStatus, before api.BackupID, err error) {
+	op, err := rack.BeginRestore(ctx, app, client.RestoreRequest{
+		From: source.App, Volume: source.ID, Backup: chosen, Path: r.path, Save: r.path != "" && !r.noBackup,
 	})
-	return now, err
+	if client.WithoutOperations(err) {
+		return r.restoreInSteps(ctx, rack, app, source, chosen)
+	}
+	if err == nil {
+		before, err = r.awaitSaved(ctx, rack, &op)
+	}
+	if err != nil {
+		return now, "", err
+	}
+	err = r.LongStep("Restoring the volumes of "+ownerOf(source), func(line *shell.Activity) (_ string, err error) {
+		now, err = r.awaitData(ctx, rack, &op, line)
+		return fmt.Sprintf("backup %s, on node %s", chosen, now.Current.NodeName), err
+	})
+	return now, before, err
 }
 
 // chooseVolumeBackup returns the named backup of the volumes of a service, or else the newest one, with its record.

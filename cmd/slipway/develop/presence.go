@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -53,7 +52,7 @@ func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, ye
 		return p, nil
 	case <-p.ended:
 		stop()
-		if api.CodeOf(p.err) == api.CodeInvalid && strings.Contains(p.err.Error(), "session kind") {
+		if api.CodeOf(p.err) == api.CodeInvalid && api.HasReason(p.err, api.ReasonTooOld) {
 			return nil, fmt.Errorf("the rack is older than this command and cannot start apps for developers; upgrade it: %w",
 				p.err)
 		}

@@ -72,14 +72,16 @@ type Failed struct {
 
 // problem is the JSON form of an error.
 type problem struct {
-	Code    string `json:"code"` // one of api.Code, or usage, rolled_back, interrupted
-	Message string `json:"message"`
-	Exit    int    `json:"exit"`
+	Code    string     `json:"code"` // one of api.Code, or usage, rolled_back, interrupted
+	Reason  api.Reason `json:"reason,omitempty"`
+	Message string     `json:"message"`
+	Exit    int        `json:"exit"`
 }
 
 // Problem converts an error to its JSON form.
 func (s *Shell) Problem(ctx context.Context, err error) problem {
 	p := problem{Code: string(api.CodeOf(err)), Message: strings.TrimSpace(err.Error()), Exit: ExitCode(ctx, err)}
+	p.Reason = api.ReasonOf(err)
 	switch p.Exit {
 	case ExitUsage:
 		p.Code = "usage"

@@ -122,8 +122,15 @@ func (s *Shell) Say(format string, args ...any) { fmt.Fprintf(s.Progress(), form
 
 // Step runs do, and prints what it does and the result: "Doing x... OK, detail".
 func (s *Shell) Step(what string, do func() (string, error)) error {
+	return s.LongStep(what, func(*Activity) (string, error) { return do() })
+}
+
+// LongStep is Step for work that says how far it is.
+func (s *Shell) LongStep(what string, do func(*Activity) (string, error)) error {
 	fmt.Fprintf(s.Progress(), "%s... ", what)
-	detail, err := do()
+	a := &Activity{w: s.Progress(), screen: s.Screen(s.Progress()), what: what + "... "}
+	detail, err := do(a)
+	a.Show("")
 	switch {
 	case err != nil:
 		fmt.Fprintln(s.Progress(), s.Paint(s.Progress(), Red, "FAILED"))

@@ -2,7 +2,6 @@ package shell
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"slipway/api"
@@ -25,7 +24,7 @@ func (s *Shell) Retry(ctx context.Context, known bool, follow func(heard func())
 		}
 		if lost.IsZero() {
 			lost = s.Now()
-			fmt.Fprintf(s.Err, "%s; trying again\n", OneLine(err.Error()))
+			s.sayAway(err)
 		}
 		if s.Now().Sub(lost) > retryMax {
 			return err

@@ -145,8 +145,7 @@ func (s *Shell) Guessed(app api.AppName) bool { return s.AppFlag == "" && s.gues
 
 // ExplainGuess adds to a "not found" error that the app name was derived from the directory.
 func (s *Shell) ExplainGuess(err error) error {
-	if s.guessed == "" || api.CodeOf(err) != api.CodeNotFound ||
-		!strings.Contains(err.Error(), fmt.Sprintf("app %q", s.guessed)) {
+	if s.guessed == "" || !api.IsNotFound(err, "app", string(s.guessed)) {
 		return err
 	}
 	return fmt.Errorf("%w; %s is the name of this directory: name the app with -a", err, s.guessed)

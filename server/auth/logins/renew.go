@@ -12,6 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 const (
@@ -23,12 +24,6 @@ const (
 	renewalsMax = 4
 )
 
-// Store is the replicated state.
-type Store interface {
-	View() *state.View
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-}
-
 // Secrets opens and seals the secrets of logins.
 type Secrets interface {
 	LoginProvider(p *state.LoginProvider) (string, error)
@@ -38,7 +33,7 @@ type Secrets interface {
 
 // Renewer reads the groups of people again, and removes the logins that have ended. Only the leader runs it.
 type Renewer struct {
-	Store   Store
+	Store   term.Proposer
 	Secrets Secrets
 	Issuers *Issuers
 	Log     *slog.Logger
@@ -46,25 +41,19 @@ type Renewer struct {
 
 // Run renews until ctx ends.
 func (r Renewer) Run(ctx context.Context) error {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			if err := r.Once(ctx); err != nil && ctx.Err() == nil {
-				r.Log.Warn("logins not renewed", "err", err)
-			}
+	for range term.Ticks(ctx, lookEvery) {
+		if err := r.Once(ctx); err != nil && ctx.Err() == nil {
+			r.Log.Warn("logins not renewed", "err", err)
 		}
 	}
+	return nil
 }
 
 // Once does what is due now, and returns the first error.
 func (r Renewer) Once(ctx context.Context) error {
 	now := r.Issuers.now()
 	if r.Store.View().HasStaleLogins(now) {
-		if err := r.propose(ctx, state.SweepLogins{}); err != nil {
+		if err := term.Try(ctx, r.Store, r.Issuers.now, state.SweepLogins{}); err != nil {
 			return err
 		}
 	}
@@ -113,11 +102,5 @@ func (r Renewer) renew(ctx context.Context, c Client, p *state.Person) error {
 	case cmd.Sealed == nil:
 		return failed
 	}
-	return errors.Join(failed, r.propose(ctx, cmd))
-}
-
-// propose stores a command. Apply rejects it only if a newer login has overtaken it, which is fine.
-func (r Renewer) propose(ctx context.Context, cmd state.Command) error {
-	_, err := r.Store.Propose(ctx, state.Entry{At: r.Issuers.now(), Actor: "rack", Command: cmd})
-	return err
+	return errors.Join(failed, term.Unrefused(term.Try(ctx, r.Store, r.Issuers.now, cmd))) // a newer login refuses it
 }

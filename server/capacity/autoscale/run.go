@@ -10,17 +10,12 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 	step "slipway/server/steps/autoscale"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-}
 
 // Config configures Run.
 type Config struct {
-	Store Store
+	Store term.Proposer
 	// Loads returns the current load of the processes that were measured recently.
 	Loads func() map[api.ProcessID]api.Load
 	// Requests returns the requests a minute for each service that scales by them, and false if some are missing.
@@ -88,10 +83,7 @@ func (c Config) measure(queries *answers) *step.Measured {
 
 // set gives a service a number of copies. An error for one service does not affect the others.
 func (c Config) set(ctx context.Context, scale state.Autoscale) {
-	res, err := c.Store.Propose(ctx, state.Entry{At: c.Now(), Actor: "rack", Command: scale})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+	err := term.Try(ctx, c.Store, c.Now, scale)
 	if err != nil {
 		c.Log.Warn("service not scaled", "service", scale.Key.String(), "count", scale.Count, "err", err)
 	}

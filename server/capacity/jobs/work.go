@@ -66,6 +66,7 @@ func workOf(v *state.View, open []*state.Job, now time.Time) []*scheduler.Work {
 		w := l.work(j)
 		if w.Wait = held(v, j); w.Wait.Kind == "" {
 			w.Ready, _ = j.Ready(now)
+			w.Retries, w.Failed = j.Retries(now)
 		}
 		w.Running, w.Since, work[i] = j.Counts.Running, j.Moved, w
 	}
@@ -110,6 +111,9 @@ func held(v *state.View, j *state.Job) api.JobWait {
 	}
 	if j.Blocked {
 		return api.JobWait{Kind: api.WaitJob, Text: fmt.Sprintf("job %s has to succeed first", j.After)}
+	}
+	if b := v.HeldJob(j); b != nil {
+		return api.JobWait{Kind: api.WaitData, Text: b.Text}
 	}
 	if a, ok := v.App(j.App); ok {
 		r, ok := v.Release(v.TargetRelease(a))

@@ -11,6 +11,7 @@ import (
 	phases "slipway/api/pools"
 	"slipway/raftstore/state"
 	step "slipway/server/steps/pools"
+	"slipway/server/term"
 )
 
 // How often Run polls, and how long a provider may take.
@@ -28,15 +29,9 @@ const (
 	jumpMin = 30 * time.Second
 )
 
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-}
-
 // Config configures a Runner.
 type Config struct {
-	Store Store
+	Store term.Proposer
 	// Programs is the directory with the programs that may create machines. Secret returns what a webhook expects.
 	Programs string
 	Secret   func(*state.Fleet) (string, error)
@@ -118,8 +113,8 @@ func (r *Runner) say(pool api.PoolName, next string) {
 	r.next[pool] = next
 }
 
-// term is the work of one term as the leader. Only its own goroutine uses it, except for what mu guards.
-type term struct {
+// loop is the work of one term as the leader. Only its own goroutine uses it, except for what mu guards.
+type loop struct {
 	*Runner
 	since time.Time // see step.Input.Leader
 	calls sync.WaitGroup
@@ -139,11 +134,10 @@ type listing struct {
 // Run polls at all pools again and again, until ctx ends. Then it ends the calls in progress: the next leader finds
 // out what has become of them.
 func (r *Runner) Run(ctx context.Context) error {
-	t := &term{Runner: r, since: r.Now(), lists: map[api.PoolName]*listing{}, busy: map[api.NodeID]bool{}}
+	t := &loop{Runner: r, since: r.Now(), lists: map[api.PoolName]*listing{}, busy: map[api.NodeID]bool{}}
 	defer t.calls.Wait()
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for last := r.Now(); ; {
+	last := r.Now()
+	term.Every(ctx, interval, func() {
 		now := r.Now()
 		if jump := now.Round(0).Sub(last.Round(0)) - now.Sub(last); jump.Abs() > jumpMin { // Round removes the monotonic time
 			t.since = now
@@ -155,16 +149,12 @@ func (r *Runner) Run(ctx context.Context) error {
 			}
 			t.pool(ctx, f.Pool)
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return nil
 }
 
 // list asks a provider for its machines, if it is time to.
-func (t *term) list(ctx context.Context, f *state.Fleet) {
+func (t *loop) list(ctx context.Context, f *state.Fleet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := t.lists[f.Pool]
@@ -197,7 +187,7 @@ func (t *term) list(ctx context.Context, f *state.Fleet) {
 	})
 }
 
-func (t *term) ask(ctx context.Context, f *state.Fleet) (map[api.NodeID]int, error) {
+func (t *loop) ask(ctx context.Context, f *state.Fleet) (map[api.NodeID]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, listLimit)
 	defer cancel()
 	p, err := t.Open(f)
@@ -213,7 +203,7 @@ func (t *term) ask(ctx context.Context, f *state.Fleet) (map[api.NodeID]int, err
 }
 
 // note records a problem of a provider, or that it is over.
-func (t *term) note(ctx context.Context, pool api.PoolName, id api.NodeID, err error) {
+func (t *loop) note(ctx context.Context, pool api.PoolName, id api.NodeID, err error) {
 	cmd := state.NoteProblem{Pool: pool, Machine: id}
 	if err != nil {
 		cmd.Problem = err.Error()
@@ -229,11 +219,8 @@ func (t *term) note(ctx context.Context, pool api.PoolName, id api.NodeID, err e
 }
 
 // propose reports whether a command was applied.
-func (t *term) propose(ctx context.Context, cmd state.Command) bool {
-	res, err := t.Store.Propose(ctx, state.Entry{At: t.Now(), Actor: "rack", Command: cmd})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+func (t *loop) propose(ctx context.Context, cmd state.Command) bool {
+	err := term.Try(ctx, t.Store, t.Now, cmd)
 	if err != nil && ctx.Err() == nil {
 		t.Log.Warn("pool not changed", "command", cmd.Type(), "err", err)
 	}
@@ -241,7 +228,7 @@ func (t *term) propose(ctx context.Context, cmd state.Command) bool {
 }
 
 // pool decides about one pool until there is nothing more to decide.
-func (t *term) pool(ctx context.Context, name api.PoolName) {
+func (t *loop) pool(ctx context.Context, name api.PoolName) {
 	for range passesMax {
 		v := t.Store.View()
 		f, ok := v.Fleet(name)
@@ -276,7 +263,7 @@ func (t *term) pool(ctx context.Context, name api.PoolName) {
 }
 
 // act records a move, and then asks the provider for what belongs to it.
-func (t *term) act(ctx context.Context, f *state.Fleet, act step.Act) bool {
+func (t *loop) act(ctx context.Context, f *state.Fleet, act step.Act) bool {
 	id := act.Move.Machine
 	t.mu.Lock()
 	busy := t.busy[id]
@@ -304,7 +291,7 @@ func (t *term) act(ctx context.Context, f *state.Fleet, act step.Act) bool {
 }
 
 // call asks a provider to create or end a machine.
-func (t *term) call(ctx context.Context, f *state.Fleet, act step.Act) {
+func (t *loop) call(ctx context.Context, f *state.Fleet, act step.Act) {
 	id := act.Move.Machine
 	limited, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()

@@ -34,7 +34,7 @@ func authoritiesURL(region string) string {
 
 // authorities stores the CAs of RDS, if it is time to. They are private, so no image trusts them. Only the goroutine
 // that lists databases calls it.
-func (t *term) authorities(ctx context.Context, a *account) {
+func (t *loop) authorities(ctx context.Context, a *account) {
 	v := t.Store.View()
 	c, ok := v.Cloud()
 	from := authoritiesURL(a.Region)

@@ -22,7 +22,7 @@ const (
 )
 
 // follow restarts the services whose values have changed at AWS, and reads all values again when it is time to.
-func (t *term) follow(ctx context.Context, c *state.Cloud) {
+func (t *loop) follow(ctx context.Context, c *state.Cloud) {
 	v := t.Store.View()
 	for i := range c.Values {
 		t.restart(ctx, v, &c.Values[i])
@@ -41,7 +41,7 @@ func (t *term) follow(ctx context.Context, c *state.Cloud) {
 }
 
 // restart restarts services that still have old values. An earlier leader may have stored the new ones.
-func (t *term) restart(ctx context.Context, v *state.View, held *state.CloudValues) {
+func (t *loop) restart(ctx context.Context, v *state.View, held *state.CloudValues) {
 	if a, ok := v.App(held.App); !ok || !a.Created.Equal(held.Born) {
 		return
 	}
@@ -86,7 +86,7 @@ func (r *reader) read(ctx context.Context, text string) (string, error) {
 }
 
 // readValues reads the values of all apps.
-func (t *term) readValues(ctx context.Context, c *state.Cloud) {
+func (t *loop) readValues(ctx context.Context, c *state.Cloud) {
 	from := &reader{account: t.opened.Load(), values: map[string]string{}, errs: map[string]error{}}
 	for i := range c.Values {
 		cmd, err := t.refresh(ctx, from, &c.Values[i])
@@ -102,7 +102,7 @@ func (t *term) readValues(ctx context.Context, c *state.Cloud) {
 }
 
 // refresh reads the values of an app, and returns the command that follows; nil for none.
-func (t *term) refresh(ctx context.Context, from *reader, held *state.CloudValues) (*state.PutValues, error) {
+func (t *loop) refresh(ctx context.Context, from *reader, held *state.CloudValues) (*state.PutValues, error) {
 	v := t.Store.View()
 	cmd := &state.PutValues{App: held.App, Born: held.Born, Was: held.Version}
 	a, ok := v.App(held.App)
@@ -161,7 +161,7 @@ type uses struct {
 }
 
 // references returns the variables of all releases of an app by their values, and what the releases in force do.
-func (t *term) references(v *state.View, a *api.App) (all map[string][]string, present uses, err error) {
+func (t *loop) references(v *state.View, a *api.App) (all map[string][]string, present uses, err error) {
 	all, present = map[string][]string{}, uses{map[string][]string{}, map[api.ServiceName][]string{}}
 	for r := range v.Releases(a.Name) {
 		secret, err := t.Secrets.Release(r)

@@ -102,7 +102,7 @@ func (f *fleet) lead(d time.Duration) {
 	synctest.Wait()
 }
 
-// term is one leader.
+// loop is one leader.
 func (f *fleet) term(d time.Duration) {
 	f.t.Helper()
 	balancers := NewTargets(f.config())

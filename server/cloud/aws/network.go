@@ -93,7 +93,7 @@ func (a *account) defaultSubnets(ctx context.Context) (ids []string, err error) 
 }
 
 // probe lets nodes connect to the databases and caches that are about to become ready.
-func (t *term) probe(ctx context.Context, a *account, things map[string]steps.Thing) {
+func (t *loop) probe(ctx context.Context, a *account, things map[string]steps.Thing) {
 	c, ok := t.Store.View().Cloud()
 	if !ok || t.Dial == nil {
 		return
@@ -120,7 +120,7 @@ func (t *term) probe(ctx context.Context, a *account, things map[string]steps.Th
 const probesMax = 5
 
 // reaches reports whether a node of some pool can connect to an address, or there is none that could try.
-func (t *term) reaches(ctx context.Context, v *state.View, addr string) bool {
+func (t *loop) reaches(ctx context.Context, v *state.View, addr string) bool {
 	failed := map[api.PoolName]bool{}
 	for n := range v.Nodes() {
 		if n.Status != api.NodeReady || failed[n.Pool] || len(failed) == probesMax {

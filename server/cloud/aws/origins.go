@@ -212,7 +212,7 @@ func withSource(c *state.Cloud, r *state.ManagedResource) *state.ManagedResource
 
 // importPassword returns the password that the newest release of an app has for a database that it has taken over; ""
 // for none.
-func (t *term) importPassword(r *state.ManagedResource) (string, error) {
+func (t *loop) importPassword(r *state.ManagedResource) (string, error) {
 	v := t.Store.View()
 	a, ok := v.App(r.App)
 	if !ok || !a.Created.Equal(r.Born) {
@@ -227,7 +227,7 @@ func (t *term) importPassword(r *state.ManagedResource) (string, error) {
 }
 
 // followPasswords gives the records of such databases the password of the manifest, for consoles and exports.
-func (t *term) followPasswords(ctx context.Context, c *state.Cloud) {
+func (t *loop) followPasswords(ctx context.Context, c *state.Cloud) {
 	for i := range c.Resources {
 		r := &c.Resources[i]
 		if !r.Imported() {

@@ -15,6 +15,7 @@ import (
 	"slipway/api/managed"
 	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
+	"slipway/server/term"
 )
 
 // How often Run polls, and how long AWS may take to answer.
@@ -26,12 +27,6 @@ const (
 	// passesMax limits the decisions at a time.
 	passesMax = 10
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-}
 
 // Secrets encrypts and decrypts keys and passwords.
 type Secrets interface {
@@ -45,7 +40,7 @@ type Secrets interface {
 
 // Config configures Run.
 type Config struct {
-	Store   Store
+	Store   term.Proposer
 	Secrets Secrets
 	// NewPassword returns a random password that AWS accepts: 32 letters and digits.
 	NewPassword func() string
@@ -58,8 +53,8 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-// term is the work of one term as the leader. Only its own goroutine uses it, except for what mu guards.
-type term struct {
+// loop is the work of one term as the leader. Only its own goroutine uses it, except for what mu guards.
+type loop struct {
 	Config
 	calls  sync.WaitGroup
 	opened atomic.Pointer[account] // nil at first
@@ -87,27 +82,21 @@ type listing struct {
 // Run polls at what AWS holds again and again, until ctx ends. Then it ends the calls in progress: the next leader
 // finds out what has become of them. Without an account, it does nothing.
 func Run(ctx context.Context, cfg Config) error {
-	t := &term{Config: cfg, lists: map[managed.Service]*listing{}, busy: map[string]bool{}}
+	t := &loop{Config: cfg, lists: map[managed.Service]*listing{}, busy: map[string]bool{}}
 	defer t.calls.Wait()
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for {
+	term.Every(ctx, interval, func() {
 		if c, ok := t.Store.View().Cloud(); ok && t.open(ctx, c) {
 			t.list(ctx, c)
 			t.decide(ctx)
 			t.follow(ctx, c)
 			t.followPasswords(ctx, c)
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return nil
 }
 
 // open opens the account when its settings are new, and reports whether it is open.
-func (t *term) open(ctx context.Context, c *state.Cloud) bool {
+func (t *loop) open(ctx context.Context, c *state.Cloud) bool {
 	if a := t.opened.Load(); a != nil && a.Changed.Equal(c.Changed) {
 		return true
 	}
@@ -129,7 +118,7 @@ func (t *term) open(ctx context.Context, c *state.Cloud) bool {
 }
 
 // list asks those services for what they have that hold something, if it is time to.
-func (t *term) list(ctx context.Context, c *state.Cloud) {
+func (t *loop) list(ctx context.Context, c *state.Cloud) {
 	every := map[managed.Service]time.Duration{}
 	for i := range c.Resources {
 		s := kindOf(&c.Resources[i]).Service
@@ -166,7 +155,7 @@ func (t *term) list(ctx context.Context, c *state.Cloud) {
 }
 
 // read asks one service for what it has.
-func (t *term) read(ctx context.Context, a *account, name managed.Service, l *listing, began time.Time) {
+func (t *loop) read(ctx context.Context, a *account, name managed.Service, l *listing, began time.Time) {
 	limited, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	if name == managed.RDS {
@@ -197,7 +186,7 @@ func (t *term) read(ctx context.Context, a *account, name managed.Service, l *li
 }
 
 // decide decides until there is nothing more to decide.
-func (t *term) decide(ctx context.Context) {
+func (t *loop) decide(ctx context.Context) {
 	for range passesMax {
 		in := steps.Input{Now: t.Now(), IDs: api.NewIDs(t.Rand()), Lists: map[managed.Service]*steps.List{},
 			Failed: map[managed.Service]bool{}}
@@ -224,7 +213,7 @@ func (t *term) decide(ctx context.Context) {
 }
 
 // act records a decision, and then asks AWS for what belongs to it.
-func (t *term) act(ctx context.Context, act steps.Act) bool {
+func (t *loop) act(ctx context.Context, act steps.Act) bool {
 	if m, ok := act.Command.(state.MoveResource); ok && m.New != nil && kindOf(m.New).HasPassword(m.New.Options) {
 		one := *m.New
 		password, err := t.NewPassword(), error(nil)
@@ -254,7 +243,7 @@ func (t *term) act(ctx context.Context, act steps.Act) bool {
 }
 
 // call asks AWS to create, change or delete a resource as its record says, and records the answer.
-func (t *term) call(ctx context.Context, act steps.Act) {
+func (t *loop) call(ctx context.Context, act steps.Act) {
 	a := t.opened.Load()
 	err := t.ask(ctx, a, act)
 	if ctx.Err() == nil {
@@ -273,7 +262,7 @@ func (t *term) call(ctx context.Context, act steps.Act) {
 }
 
 // answered returns the commands that record what has become of a call.
-func (t *term) answered(a *account, act steps.Act, err error) []state.Command {
+func (t *loop) answered(a *account, act steps.Act, err error) []state.Command {
 	if err == nil || errors.Is(err, errNotYet) {
 		return act.Answered(err == nil, "")
 	}
@@ -305,7 +294,7 @@ type incomplete struct {
 // Unwrap returns why AWS refuses the setting.
 func (i incomplete) Unwrap() error { return i.error }
 
-func (t *term) ask(ctx context.Context, a *account, act steps.Act) error {
+func (t *loop) ask(ctx context.Context, a *account, act steps.Act) error {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	c, ok := t.Store.View().Cloud()
@@ -340,15 +329,12 @@ func (t *term) ask(ctx context.Context, a *account, act steps.Act) error {
 }
 
 // propose reports whether a command was applied.
-func (t *term) propose(ctx context.Context, cmd state.Command) bool {
+func (t *loop) propose(ctx context.Context, cmd state.Command) bool {
 	return t.proposeAt(ctx, t.Now(), cmd)
 }
 
-func (t *term) proposeAt(ctx context.Context, at time.Time, cmd state.Command) bool {
-	res, err := t.Store.Propose(ctx, state.Entry{At: at, Actor: "rack", Command: cmd})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+func (t *loop) proposeAt(ctx context.Context, at time.Time, cmd state.Command) bool {
+	_, err := term.Propose(ctx, t.Store, state.Entry{At: at, Actor: "rack", Command: cmd})
 	if err != nil && ctx.Err() == nil {
 		t.Log.Warn("resource at AWS not changed", "command", cmd.Type(), "err", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps/targets"
+	"slipway/server/term"
 )
 
 const (
@@ -59,9 +60,7 @@ func NewTargets(cfg Config) *Targets {
 // Run keeps the groups up to date until ctx ends.
 func (t *Targets) Run(ctx context.Context) error {
 	defer t.keep(nil)
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for {
+	term.Every(ctx, interval, func() {
 		var used []string
 		if c, ok := t.Store.View().Cloud(); ok {
 			for i := range c.Targets {
@@ -70,12 +69,8 @@ func (t *Targets) Run(ctx context.Context) error {
 			}
 		}
 		t.keep(used)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return nil
 }
 
 // keep forgets all other groups.
@@ -124,11 +119,7 @@ func (t *Targets) pool(ctx context.Context, of *state.TargetGroups) {
 	if ctx.Err() != nil || problem == of.Problem && slices.Equal(addresses, of.Addresses) {
 		return
 	}
-	res, err := t.Store.Propose(ctx, state.Entry{At: t.Now(), Actor: "rack",
-		Command: state.NoteTargets{Pool: of.Pool, Problem: problem, Addresses: addresses}})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+	err := term.Try(ctx, t.Store, t.Now, state.NoteTargets{Pool: of.Pool, Problem: problem, Addresses: addresses})
 	if err != nil && ctx.Err() == nil {
 		t.Log.Warn("state of target groups not recorded", "pool", of.Pool, "err", err)
 	}

@@ -130,7 +130,7 @@ func (t *topics) admit(ctx context.Context, name, topics string) (arn string, er
 
 // withQueue returns a record whose option queue is the ID of the queue, which the manifest calls by its name. It waits
 // until the queue is ready: an app can ask for both at once.
-func (t *term) withQueue(ctx context.Context, r *state.ManagedResource) (*state.ManagedResource, error) {
+func (t *loop) withQueue(ctx context.Context, r *state.ManagedResource) (*state.ManagedResource, error) {
 	name := r.Options["queue"]
 	if name == "" {
 		return r, nil

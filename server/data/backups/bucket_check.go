@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // CheckBucket looks for every backup that the bucket should have, and reads those for which due returns true. It
@@ -38,7 +39,7 @@ func (r *Runner) CheckBucket(ctx context.Context, due func(name string) bool) (b
 			continue
 		}
 		bad = append(bad, fmt.Sprintf("backup %s of %s of app %s", b.ID, b.Resource, b.App))
-		if _, err := r.propose(ctx, state.StoreBackup{Name: name}); err != nil {
+		if err := term.Unrefused(term.Try(ctx, r.cfg.Store, r.cfg.Now, state.StoreBackup{Name: name})); err != nil {
 			return bad, err
 		}
 	}

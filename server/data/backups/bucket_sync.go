@@ -12,6 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // Bucket stores archives outside the rack.
@@ -28,7 +29,7 @@ type Bucket interface {
 
 // The intervals of the work on the bucket.
 const (
-	syncPause = time.Second // between two checks for work
+	syncEvery = time.Second // between two checks for work
 	// The wait after an error doubles from retryMin to retryMax.
 	retryMin, retryMax = 5 * time.Second, 10 * time.Minute
 )
@@ -52,10 +53,8 @@ func (r *Runner) runBucketSync(ctx context.Context) {
 				r.cfg.Log.Warn("backups not in the bucket yet", "err", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !term.Sleep(ctx, syncEvery) {
 			return
-		case <-time.After(syncPause):
 		}
 		wait, cancel := context.WithTimeout(ctx, cmp.Or(retry, retryMax))
 		if next, err := r.cfg.Store.Next(wait, v.Index()); err == nil {
@@ -102,22 +101,21 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 	var lost error
 	for _, b := range missing {
 		f, err := r.open(ctx, b)
-		unread := err != nil
+		unread, note := err != nil, state.StoreBackup{Name: state.BackupName(b), Elsewhere: s.URL()}
 		if !unread {
 			err = r.upload(ctx, bucket, v.DumpFolders()[0], b, f)
 			f.Close()
 		} else if isGone(err) {
-			err = fmt.Errorf("%s: %w", state.NoCopyLeft, err)
+			err, note.Reason = fmt.Errorf("%s: %w", api.NoCopyLeft, err), v.Stated(api.ReasonNoCopyLeft)
 		}
 		if ctx.Err() != nil || r.cfg.Store.View().DumpFolders()[0] != v.DumpFolders()[0] {
 			return ctx.Err()
 		}
-		note := state.StoreBackup{Name: state.BackupName(b), Elsewhere: s.URL()}
 		if err != nil {
 			note.Elsewhere, note.Problem = "", err.Error()
 		}
 		if err == nil || note.Problem != b.StoreProblem { // else it is recorded already
-			if _, failed := r.propose(ctx, note); failed != nil {
+			if failed := term.Unrefused(term.Try(ctx, r.cfg.Store, r.cfg.Now, note)); failed != nil {
 				return errors.Join(err, failed)
 			}
 		}
@@ -161,7 +159,7 @@ func (r *Runner) dropLeftovers(ctx context.Context, v *state.View, url string, b
 		gone = append(gone, l.Name)
 	}
 	if len(gone) > 0 {
-		_, err := r.propose(ctx, state.DropLeftovers{Names: gone})
+		err := term.Unrefused(term.Try(ctx, r.cfg.Store, r.cfg.Now, state.DropLeftovers{Names: gone}))
 		failed = errors.Join(failed, err)
 	}
 	return failed

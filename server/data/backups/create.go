@@ -5,31 +5,64 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"filippo.io/age"
 
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/data/helper"
+	"slipway/server/term"
 )
 
 // running returns the process of a resource that accepts connections.
 func running(v *state.View, k api.ServiceKey) (*api.Process, error) {
-	for p := range v.LiveOf(k) {
-		if p.Kind == api.KindService && p.Ready && p.Desired == api.DesiredRun {
-			return p, nil
-		}
+	if p := v.Primary(k); p != nil {
+		return p, nil
 	}
 	return nil, api.Errorf(api.CodeUnavailable, "resource %s does not run; see: slipway resources -a %s",
 		k.Service.Resource(), k.App)
 }
 
-// create stores a dump of a resource, and records in b where it is.
-func (r *Runner) create(ctx context.Context, b *api.Backup) error {
-	p, err := running(r.cfg.Store.View(), b.Service())
-	if err != nil {
-		return err
+// beginsMax is how often work on a database is begun, if the rack stops the database each time.
+const beginsMax = 3
+
+// whenServed calls work with the primary of a database, when that does not restart. If the rack stops it meanwhile, work
+// is called again with the next one.
+func (r *Runner) whenServed(ctx context.Context, k api.ServiceKey, work func(*api.Process) error) error {
+	serves := func(v *state.View) bool {
+		return !slices.ContainsFunc(v.RecordedVolumes(k),
+			func(record *api.VolumeRecord) bool { return v.Blocker(api.OpBackup, record) != nil })
 	}
+	for begun := 1; ; begun++ {
+		v, err := term.Await(ctx, r.cfg.Store, serves)
+		if err != nil {
+			return err
+		}
+		p, err := running(v, k)
+		if err != nil {
+			return err
+		}
+		err = work(p)
+		now, known := r.cfg.Store.View().Process(p.ID)
+		if stopped := !known || now.Desired != api.DesiredRun; err == nil || !stopped || begun == beginsMax {
+			return err
+		}
+	}
+}
+
+// createWhenServed is create for whenServed. It has no turn while it waits for the database.
+func (r *Runner) createWhenServed(ctx context.Context, b *api.Backup) error {
+	return r.whenServed(ctx, b.Service(), func(p *api.Process) error {
+		return helper.While(ctx, r.cfg.Store, []*api.Process{p}, func(ctx context.Context) error {
+			return r.turns.Take(ctx, func() error { return r.create(ctx, p, b) })
+		})
+	})
+}
+
+// create stores a dump of the database in a process, and records in b where it is.
+func (r *Runner) create(ctx context.Context, p *api.Process, b *api.Backup) error {
 	script, count, err := r.method(ctx, p, b)
 	if err != nil {
 		return fmt.Errorf("count what %s has: %w", b.Resource, err)

@@ -10,11 +10,12 @@ import (
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
 
 // fixedStore has one view.
 type fixedStore struct {
-	Store
+	term.Store
 	view *state.View
 }
 

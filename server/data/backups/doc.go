@@ -13,8 +13,8 @@
 // leftover until it is removed from the bucket.
 //
 // A restore starts a separate database on a new generation of the volume, on any node, loads the dump into it and shuts
-// it down. Only then does the state switch to that generation. If the leader changes before, the restore fails.
+// it down. Only then does the state switch to that generation. If the leader changes before, it begins anew, or fails.
 //
-// Runner is the only loop, and runs on the leader. It has no state of its own: a new leader starts unfinished backups
+// Runner runs on the leader. It has no state of its own: a new leader starts unfinished backups
 // again. Memory use does not depend on the number of rows.
 package backups

@@ -3,8 +3,8 @@ package backups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"slipway/api"
@@ -12,6 +12,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
 	"slipway/server/data/passwords"
+	"slipway/server/term"
 )
 
 // restoreMax limits a restore.
@@ -20,61 +21,40 @@ const restoreMax = 12 * time.Hour
 // killed is the exit code of a process that SIGKILL has ended.
 const killed = 137
 
-// runRestores carries out the restores that the state asks for, until ctx ends.
-func (r *Runner) runRestores(ctx context.Context) {
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	begun := map[string]bool{} // by the directory that they fill
-	for v := r.cfg.Store.View(); ; {
-		open := map[string]bool{}
-		for record := range v.Restores() {
-			if record.RestoringFiles() {
-				continue // package volumes does that
-			}
-			dir := record.Restore.Into.Directory
-			if open[dir] = true; !begun[dir] {
-				tasks.Go(func() { r.runRestore(ctx, record) })
-			}
-		}
-		begun = open
-		var err error
-		if v, err = r.cfg.Store.Next(ctx, v.Index()); err != nil {
-			return // Run gets the same error
+// restores returns the databases whose restore or upgrade is to be loaded, by the directory that it fills.
+func restores(v *state.View) map[string]*api.VolumeRecord {
+	all := map[string]*api.VolumeRecord{}
+	for record := range v.Restores() {
+		if !record.RestoringFiles() && v.Loads(record) {
+			all[record.Restore.Into.Directory] = record
 		}
 	}
+	return all
 }
 
 // runRestore fills the new generation of a volume, and records the result. It does not continue what an earlier leader
 // began, because nobody knows how much of the dump has arrived.
-func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
-	end := state.EndRestore{App: record.App, Volume: record.ID, Generation: record.Restore.Into.Number}
-	if record.Restore.Process != "" {
-		end.Failure = state.RestoreInterrupted
-		if b := backupOf(r.cfg.Store.View(), record); b != nil && b.Status != api.BackupRunning {
-			r.stopStale(ctx, b) // the source that a cache copies from
-		}
-	} else if err := r.keepsNewest(record); err != nil {
-		end.Failure = err.Error()
-	} else if record.Restore.Upgrade != nil {
-		var err error
-		if end.Notes, err = r.upgrade(ctx, record); err != nil {
-			end.Failure = err.Error()
-		}
-	} else if err := r.fill(ctx, record); err != nil {
+func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) error {
+	into := record.Restore.Into
+	end := state.EndRestore{App: record.App, Volume: record.ID, Generation: into.Number}
+	err := r.keepsNewest(record)
+	switch begun := record.Restore.Process != ""; {
+	case begun && state.MayRetry(record):
+		return term.Do(ctx, r.cfg.Store, r.cfg.Now, state.RetryRestore{
+			App: record.App, Volume: record.ID, Into: into.Directory, Suffix: api.NewIDs(r.cfg.Rand()).Suffix(),
+		})
+	case begun:
+		err, end.Reason = errors.New(api.LeaderChanged), r.cfg.Store.View().Stated(api.ReasonInterrupted)
+	case err != nil:
+	case record.Restore.Upgrade != nil:
+		end.Notes, err = r.upgrade(ctx, record)
+	default:
+		err = r.fill(ctx, record)
+	}
+	if err = cmp.Or(err, r.keepsNewest(record)); err != nil {
 		end.Failure = err.Error()
 	}
-	for ctx.Err() == nil {
-		if err := r.keepsNewest(record); err != nil && end.Failure == "" {
-			end.Failure = err.Error()
-		}
-		if _, err := r.propose(ctx, end); err == nil { // a refusal means that it has ended already
-			return
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(putAgain):
-		}
-	}
+	return term.Unrefused(term.Do(ctx, r.cfg.Store, r.cfg.Now, end)) // a refusal means that it has ended already
 }
 
 // keepsNewest returns why a restore must not replace the data: a standby has newer ones than the servers knew, or it
@@ -103,23 +83,45 @@ func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 	if b == nil {
 		return api.NotFound("backup", string(record.Restore.Backup), nil)
 	}
-	p, err := r.startFilling(ctx, record, b)
+	h, err := r.filler(record, b)
 	if err != nil {
-		return fmt.Errorf("start a database to load the backup into: %w", err)
+		return err
 	}
-	ctx, ended := r.whileLive(ctx, p.ID)
-	defer ended()
-	err = r.prepare(ctx, record, p)
-	if err == nil {
-		err = r.replace(ctx, b, p)
+	return r.fillWith(ctx, h, func(ctx context.Context, p *api.Process) error {
+		err := r.prepare(ctx, record, p)
+		if err == nil {
+			err = r.replace(ctx, b, p)
+		}
+		if err != nil {
+			return fmt.Errorf("load backup %s: %w", b.ID, err)
+		}
+		return nil
+	})
+}
+
+// fillWith starts the helper that fills a generation, calls load, and shuts the helper down. One that was killed may not
+// have written all that it has accepted. If anything fails, the state stops the helper.
+func (r *Runner) fillWith(ctx context.Context, h helper.Helper, load func(context.Context, *api.Process) error) error {
+	p, err := r.helpers.Start(ctx, h)
+	if err != nil {
+		return fmt.Errorf("start a database to load the data into: %w", err)
 	}
-	if now, ok := r.cfg.Store.View().Process(p.ID); err != nil && ok && !now.Live() {
-		return fmt.Errorf("process %s, which loaded the backup, ended: %s", p.ID, now.Observed.Message)
+	err = helper.While(ctx, r.cfg.Store, []*api.Process{p}, func(ctx context.Context) error { return load(ctx, p) })
+	if ended := helper.Ended(err); ended != nil && ended.ID == p.ID {
+		return fmt.Errorf("process %s, which loaded the data, ended: %s; see: slipway logs --process %[1]s -a %[3]s", p.ID,
+			ended.Observed.Message, p.App)
 	}
 	if err != nil {
-		return fmt.Errorf("load backup %s: %w", b.ID, err)
+		return err
 	}
-	return r.shutDown(ctx, p.ID)
+	switch p, err = r.helpers.ShutDown(ctx, h.ID, "the data have been loaded", restoreMax); {
+	case err != nil:
+		return fmt.Errorf("process %s, which loaded the data, did not stop: %w", h.ID, err)
+	case p.Observed.State != api.StateExited || p.Observed.OOM || p.Observed.ExitCode == killed ||
+		p.Desired == api.DesiredRun:
+		return fmt.Errorf("process %s, which loaded the data, did not shut down: %s", h.ID, p.Observed.Message)
+	}
+	return nil
 }
 
 // prepare waits until a new database accepts connections, and gives it the present logins of its resource.
@@ -145,37 +147,24 @@ func backupOf(v *state.View, record *api.VolumeRecord) *api.Backup {
 	return nil
 }
 
-// startFilling starts the database that fills a generation, and waits until its process runs.
-func (r *Runner) startFilling(ctx context.Context, record *api.VolumeRecord, b *api.Backup) (*api.Process, error) {
-	v := r.cfg.Store.View()
-	release, spec := releaseOf(v, record.Key())
-	if spec == nil {
-		return nil, api.NotFound("resource", record.Name(), nil)
-	}
-	secrets, err := r.cfg.Secrets.Release(release)
+// filler returns the helper that loads a backup into the new generation of a record.
+func (r *Runner) filler(record *api.VolumeRecord, b *api.Backup) (helper.Helper, error) {
+	p, spec, err := r.newHelper(record.Key(), nil)
 	if err != nil {
-		return nil, err
+		return helper.Helper{}, err
 	}
-	disk := 3 * b.Dump // the dump, and the data loaded from it
-	p := api.Process{
-		ID: api.NewIDs(r.cfg.Rand()).Process(), App: record.App, Service: spec.Name, Kind: api.KindRun,
-		Release: release.ID, Ask: fillingAsk(v, record.Key(), spec, disk),
-		Cause: "restores backup " + string(b.ID), Run: &api.RunSpec{Timeout: restoreMax, Author: "rack", Restore: b.ID},
-	}
+	p.Ask = fillingAsk(r.cfg.Store.View(), record.Key(), spec, 3*b.Dump) // the dump, and the data loaded from it
+	p.Cause, p.Run.Restore = "restores backup "+string(b.ID), b.ID
 	if up := record.Restore.Upgrade; up != nil {
 		p.Cause = "takes the data for " + up.To.Image
 	}
-	if err := r.cfg.Secrets.SealCommand(&p, secrets.Services[spec.Name].Command); err != nil {
-		return nil, err
-	}
-	res, err := r.propose(ctx, state.FillVolume{Volume: record.ID, Generation: record.Restore.Into.Number, Process: p})
-	if err != nil {
-		return nil, err
-	}
-	if res.Err != nil {
-		return nil, res.Err
-	}
-	return r.awaitStart(ctx, p.ID)
+	return fills(record, p), nil
+}
+
+// fills returns a process as the helper that fills the new generation of a record.
+func fills(record *api.VolumeRecord, p api.Process) helper.Helper {
+	return helper.Helper{ID: p.ID,
+		Create: state.FillVolume{Volume: record.ID, Generation: record.Restore.Into.Number, Process: p}}
 }
 
 // fillingAsk returns what the database that fills a generation reserves. Its node must have room for the real one
@@ -191,10 +180,10 @@ func fillingAsk(v *state.View, k api.ServiceKey, spec *api.ServiceSpec, writes a
 	whole.Disk = max(whole.Disk, least.Disk)
 	stays := false
 	for n := range v.Nodes() {
-		if !n.Eligible() || !spec.Suits(n) {
+		if !n.Eligible() && !v.Returns(k, n.ID, api.KindRun) || !spec.Suits(n) {
 			continue
 		}
-		free := n.Available().Sub(v.Used(n.ID).Amount)
+		free := v.RoomOn(n)
 		fits := free.Disk >= whole.Disk && free.Memory >= whole.Memory && free.CPU >= whole.CPU
 		if fits && !n.DiskAtLeast(api.DiskNearlyFull) {
 			return whole
@@ -217,28 +206,4 @@ func hasCopyOn(v *state.View, k api.ServiceKey, node api.NodeID) bool {
 		}
 	}
 	return false
-}
-
-// whileLive returns a context that ends with a process.
-func (r *Runner) whileLive(ctx context.Context, id api.ProcessID) (context.Context, func()) {
-	return helper.WhileLive(ctx, r.cfg.Store, id)
-}
-
-// shutDown stops the database that has loaded a backup, and waits for its end, which ends ctx. One that was killed may
-// not have written all that it has accepted.
-func (r *Runner) shutDown(ctx context.Context, id api.ProcessID) error {
-	res, err := r.propose(ctx, state.StopProcess{Process: id, Reason: "the backup has been loaded"})
-	if err == nil && res.Err != nil {
-		return res.Err
-	}
-	if err == nil || ctx.Err() != nil {
-		<-ctx.Done()
-	}
-	switch p, ok := r.cfg.Store.View().Process(id); {
-	case !ok || p.Live():
-		return fmt.Errorf("process %s, which loaded the backup, did not stop: %w", id, cmp.Or(err, ctx.Err()))
-	case p.Observed.State != api.StateExited || p.Observed.OOM || p.Observed.ExitCode == killed:
-		return fmt.Errorf("process %s, which loaded the backup, did not shut down: %s", id, p.Observed.Message)
-	}
-	return nil
 }

@@ -95,7 +95,7 @@ func TestARestoreFindsRoom(t *testing.T) {
 		"beside a large node":              {newRoom(t, 150, 150), "n2"},
 		"beside a large, nearly full node": {newRoom(t, 150, 150).nearlyFull("n2", 4), "n1"},
 		"not to a small node":              {newRoom(t, 101, 50), ""},
-		"its node is cordoned":             {cordoned, ""},
+		"its node is cordoned":             {cordoned, "n1"},
 		"nearly full":                      {newRoom(t, 150).nearlyFull("n1", 4), "n1"},
 		"nearly full, and it has crashed":  {newRoom(t, 150).nearlyFull("n1", 4).report(api.StateExited), "n1"},
 		"too full":                         {newRoom(t, 150, 50).nearlyFull("n1", 2), ""},

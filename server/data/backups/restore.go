@@ -50,13 +50,10 @@ func (r *Runner) load(ctx context.Context, b *api.Backup, p *api.Process, script
 
 // follow loads a backup into a separate process, and makes the resource take over the data from there.
 func (r *Runner) follow(ctx context.Context, b *api.Backup, p *api.Process, tools manifest.Tools) error {
-	source, err := r.start(ctx, b)
-	if err != nil {
-		return err
-	}
-	defer r.stop(ctx, source.ID)
-	if err := r.load(ctx, b, source, tools.Serve); err != nil {
-		return err
-	}
-	return r.shell(ctx, p, "from="+source.Observed.Addr+"\n"+tools.Follow, nil, nil)
+	return r.trial(ctx, b, func(ctx context.Context, source *api.Process) error {
+		if err := r.load(ctx, b, source, tools.Serve); err != nil {
+			return err
+		}
+		return r.shell(ctx, p, "from="+source.Observed.Addr+"\n"+tools.Follow, nil, nil)
+	})
 }

@@ -12,15 +12,8 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/blobs/vault"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
 
 // Objects stores the archives, on every server.
 type Objects interface {
@@ -42,7 +35,7 @@ type Secrets interface {
 
 // Config configures a Runner.
 type Config struct {
-	Store   Store
+	Store   term.Store
 	Agents  helper.Agents
 	Objects Objects
 	Secrets Secrets
@@ -62,122 +55,69 @@ type Config struct {
 
 // Runner makes, verifies and reads backups.
 type Runner struct {
-	cfg Config
-
-	mu   sync.Mutex
-	busy map[api.BackupID]bool
+	cfg     Config
+	helpers helper.Leader
+	turns   term.Turns
 }
 
-// New returns a Runner.
-func New(cfg Config) *Runner { return &Runner{cfg: cfg, busy: map[api.BackupID]bool{}} }
-
-// concurrentMax is how many backups are made at the same time.
+// concurrentMax is how many backups are made or verified at the same time.
 const concurrentMax = 2
 
-// putAgain is the wait before a result is recorded again after an error.
-const putAgain = time.Second
+// New returns a Runner.
+func New(cfg Config) *Runner {
+	cfg.Agents = helper.Patient{Agents: cfg.Agents}
+	return &Runner{cfg: cfg, helpers: helper.Leader{Store: cfg.Store, Now: cfg.Now}, turns: term.NewTurns(concurrentMax)}
+}
 
 // Run makes, verifies and restores the backups that the state asks for, until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	tasks.Go(func() { r.runBucketSync(ctx) })
-	tasks.Go(func() { r.runRestores(ctx) })
-	turns := make(chan struct{}, concurrentMax)
-	for v := r.cfg.Store.View(); ; {
-		for b := range v.BackupsOpen() {
-			if r.begin(b.ID) {
-				tasks.Go(func() {
-					defer r.end(b.ID)
-					select {
-					case turns <- struct{}{}:
-						defer func() { <-turns }()
-						r.runBackup(ctx, b)
-					case <-ctx.Done():
-					}
-				})
-			}
-		}
-		var err error
-		if v, err = r.cfg.Store.Next(ctx, v.Index()); err != nil {
-			if ctx.Err() != nil {
-				return nil
-			}
-			return err
-		}
-	}
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	loops.Go(func() { r.runBucketSync(ctx) })
+	loops.Go(func() {
+		term.Each(ctx, r.cfg.Store, term.Work[string, *api.VolumeRecord]{
+			Wanted: restores, Do: r.runRestore, Failed: "restore not recorded", Log: r.cfg.Log,
+		})
+	})
+	term.Each(ctx, r.cfg.Store, term.Work[api.BackupID, *api.Backup]{
+		Wanted: backups, Do: r.runBackup, Failed: "backup not recorded", Log: r.cfg.Log,
+	})
+	return nil
 }
 
-func (r *Runner) begin(id api.BackupID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.busy[id] {
-		return false
+// backups returns those that are to be made or verified.
+func backups(v *state.View) map[api.BackupID]*api.Backup {
+	all := map[api.BackupID]*api.Backup{}
+	for b := range v.BackupsOpen() {
+		all[b.ID] = b
 	}
-	r.busy[id] = true
-	return true
-}
-
-func (r *Runner) end(id api.BackupID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.busy, id)
+	return all
 }
 
 // runBackup makes a backup, unless it exists already, and verifies it.
-func (r *Runner) runBackup(ctx context.Context, asked *api.Backup) {
-	b, open := r.latest(asked)
-	if !open {
-		return
-	}
-	r.stopStale(ctx, &b)
+func (r *Runner) runBackup(ctx context.Context, asked *api.Backup) error {
+	b := *asked
 	if b.Digest == "" {
-		if err := r.create(ctx, &b); err != nil {
-			b.Status, b.Message = api.BackupFailed, err.Error()
-		} else {
-			r.put(ctx, b) // so that a new leader only has to verify it
+		if err := r.createWhenServed(ctx, &b); err != nil {
+			b.Status, b.Message, b.Digest = api.BackupFailed, err.Error(), ""
+		} else if err := r.put(ctx, b); err != nil { // so that a new leader only has to verify it
+			return err
 		}
 	}
 	if b.Status == api.BackupRunning {
-		r.verify(ctx, &b)
+		if err := r.turns.Take(ctx, func() error { return r.verify(ctx, &b) }); err != nil {
+			return err
+		}
 	}
 	b.Ended = r.cfg.Now()
-	if ctx.Err() != nil {
-		return
-	}
 	r.cfg.Log.Info("backup ended", "app", b.App, "resource", b.Resource, "backup", b.ID, "status",
 		b.Status, "message", b.Message)
-	r.put(ctx, b)
+	return r.put(ctx, b)
 }
 
-// latest returns a backup from the newest state, and whether there is anything to do for it.
-func (r *Runner) latest(asked *api.Backup) (api.Backup, bool) {
-	for b := range r.cfg.Store.View().BackupsOpen() {
-		if b.ID == asked.ID {
-			return *b, true
-		}
-	}
-	return api.Backup{}, false
-}
-
-// put records the progress of a backup. If the state refuses it, the backup was removed, for example with its app.
-func (r *Runner) put(ctx context.Context, b api.Backup) {
-	for {
-		res, err := r.propose(ctx, state.PutBackup{Backup: b})
-		if err == nil && res.Err != nil {
-			r.cfg.Log.Warn("backup is not wanted any more", "backup", b.ID, "err", res.Err)
-		}
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(putAgain):
-		}
-	}
-}
-
-func (r *Runner) propose(ctx context.Context, cmd state.Command) (state.Result, error) {
-	return r.cfg.Store.Propose(ctx, state.Entry{At: r.cfg.Now(), Actor: "rack", Command: cmd})
+// put records the progress of a backup. If the state refuses it, the backup was cancelled, or removed with its app.
+func (r *Runner) put(ctx context.Context, b api.Backup) error {
+	return term.Do(ctx, r.cfg.Store, r.cfg.Now, state.PutBackup{Backup: b})
 }

@@ -145,9 +145,8 @@ func TestStore(t *testing.T) {
 
 	// A newer backup that no server has any more does not keep the others out of the bucket.
 	for _, one := range []api.Backup{{ID: "K2", Digest: digest}, {ID: "K3", Digest: "sha256:gone", Created: time.Now()}} {
-		one.App, one.Resource, one.Status = "shop", "db", api.BackupRunning
-		do(state.PutBackup{Backup: one})
-		one.Status = api.BackupProved
+		do(state.PutBackup{Backup: api.Backup{ID: one.ID, App: "shop", Resource: "db", Status: api.BackupRunning, Created: one.Created}})
+		one.App, one.Resource, one.Status = "shop", "db", api.BackupProved
 		do(state.PutBackup{Backup: one})
 	}
 	err = r.syncBucket(ctx, store.View())
@@ -202,7 +201,7 @@ func TestACopyTakesAllDumpsAlong(t *testing.T) {
 	}{{errors.New("no answer"), false}, {api.Errorf(api.CodeNotFound, "no such file"), true}} {
 		bucket.fault = c.fault
 		err := r.syncBucket(ctx, store.View())
-		if problem := deleted().Backups[0].StoreProblem; err == nil || problem == "" || strings.HasPrefix(problem, state.NoCopyLeft) != c.gone {
+		if problem := deleted().Backups[0].StoreProblem; err == nil || problem == "" || strings.HasPrefix(problem, api.NoCopyLeft) != c.gone {
 			t.Errorf("after %v, the problem is %q", err, problem)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/data/helper"
+	"slipway/server/term"
 )
 
 // upgrade starts the new version on the new generation, checks that it takes the schema, pauses the database, and
@@ -20,21 +22,15 @@ func (r *Runner) upgrade(ctx context.Context, record *api.VolumeRecord) (notes s
 	if err := r.awaitImage(ctx, to); err != nil {
 		return "", err
 	}
-	p, err := r.startFilling(ctx, record, sizeOf(r.cfg.Store.View(), record))
-	if err != nil {
-		return "", fmt.Errorf("start %s: %w", to.Image, err)
-	}
-	ctx, ended := r.whileLive(ctx, p.ID)
-	defer ended()
-	notes, err = r.copyInto(ctx, record, p)
-	if now, ok := r.cfg.Store.View().Process(p.ID); err != nil && ok && !now.Live() {
-		return "", fmt.Errorf("process %s with %s ended: %s; see: slipway logs --process %s -a %s", p.ID, to.Image,
-			now.Observed.Message, p.ID, p.App)
-	}
+	h, err := r.filler(record, sizeOf(r.cfg.Store.View(), record))
 	if err != nil {
 		return "", err
 	}
-	return notes, r.shutDown(ctx, p.ID)
+	err = r.fillWith(ctx, h, func(ctx context.Context, p *api.Process) (err error) {
+		notes, err = r.copyInto(ctx, record, p)
+		return err
+	})
+	return notes, err
 }
 
 // sizeOf returns what stands for the backup of an upgrade. Its dump is as large as that of the last one.
@@ -51,17 +47,20 @@ func sizeOf(v *state.View, record *api.VolumeRecord) *api.Backup {
 
 // awaitImage waits for the build that fetches the image of a version.
 func (r *Runner) awaitImage(ctx context.Context, to api.DatabaseVersion) error {
-	for v, err := r.cfg.Store.View(), error(nil); err == nil; v, err = r.cfg.Store.Next(ctx, v.Index()) {
-		switch b, ok := v.Build(to.Build); {
-		case !ok:
-			return api.NotFound("build", string(to.Build), nil)
-		case b.Status == api.BuildFailed:
-			return fmt.Errorf("the image %s cannot be fetched: %s", to.Image, b.Failure)
-		case b.Status == api.BuildComplete:
-			return nil
-		}
+	var b *api.Build
+	_, err := term.Await(ctx, r.cfg.Store, func(v *state.View) bool {
+		b, _ = v.Build(to.Build)
+		return b == nil || b.Status.Ended()
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("the image %s has not arrived", to.Image)
+	case b == nil:
+		return api.NotFound("build", string(to.Build), nil)
+	case b.Status == api.BuildFailed:
+		return fmt.Errorf("the image %s cannot be fetched: %s", to.Image, b.Failure)
 	}
-	return fmt.Errorf("the image %s has not arrived", to.Image)
+	return nil
 }
 
 // copyInto checks the upgrade while the database serves its clients, and then copies its data into a process.
@@ -69,15 +68,13 @@ func (r *Runner) copyInto(ctx context.Context, record *api.VolumeRecord, p *api.
 	if err := r.prepare(ctx, record, p); err != nil {
 		return "", fmt.Errorf("%s does not start: %w", record.Restore.Upgrade.To.Image, err)
 	}
-	old, err := running(r.cfg.Store.View(), record.Key())
+	check := func(from, to Shell) error { return CheckUpgrade(record.Resource, from, to) }
+	err = r.whenServed(ctx, record.Key(), func(old *api.Process) error { return r.between(ctx, old, p, check) })
 	if err != nil {
 		return "", err
 	}
-	check := func(from, to Shell) error { return CheckUpgrade(record.Resource, from, to) }
-	if err := r.between(ctx, old, p, check); err != nil {
-		return "", err
-	}
-	if old, err = r.pause(ctx, record); err != nil {
+	old, err := r.pause(ctx, record)
+	if err != nil {
 		return "", err
 	}
 	err = r.between(ctx, old, p, func(from, to Shell) (err error) {
@@ -92,44 +89,46 @@ func (r *Runner) copyInto(ctx context.Context, record *api.VolumeRecord, p *api.
 
 // between runs work with the shells of the old and the new server. It ends if the old one does.
 func (r *Runner) between(ctx context.Context, old, p *api.Process, work func(from, to Shell) error) error {
-	ctx, ended := r.whileLive(ctx, old.ID)
-	defer ended()
-	err := work(r.shellOf(ctx, old), r.shellOf(ctx, p))
-	if now, ok := r.cfg.Store.View().Process(old.ID); err != nil && (!ok || !now.Live()) {
+	err := helper.While(ctx, r.cfg.Store, []*api.Process{old},
+		func(ctx context.Context) error { return work(r.shellOf(ctx, old), r.shellOf(ctx, p)) })
+	if ended := helper.Ended(err); ended != nil && ended.ID == old.ID {
 		return fmt.Errorf("process %s, which had the old version, ended meanwhile", old.ID)
 	}
 	return err
 }
 
-// pauseMax limits the wait for the restart of a database without its clients.
-const pauseMax = 5 * time.Minute
+// restartMax limits the wait for the restart of a database without its clients.
+const restartMax = 5 * time.Minute
 
-// pause restarts a database without its clients, and returns its new process.
-func (r *Runner) pause(ctx context.Context, record *api.VolumeRecord) (*api.Process, error) {
-	ctx, cancel := context.WithTimeout(ctx, pauseMax)
-	defer cancel()
-	res, err := r.propose(ctx,
-		state.PauseDatabase{App: record.App, Volume: record.ID, Generation: record.Restore.Into.Number})
-	if err != nil {
+// pause restarts a database without its clients, when nothing needs it any more. It returns its new process.
+func (r *Runner) pause(ctx context.Context, record *api.VolumeRecord) (isolated *api.Process, err error) {
+	stop := state.PauseDatabase{App: record.App, Volume: record.ID, Generation: record.Restore.Into.Number}
+	if err := r.helpers.Pause(ctx, record, stop, nil); err != nil {
 		return nil, err
 	}
-	if res.Err != nil {
-		return nil, res.Err
+	if !term.AwaitFor(ctx, r.cfg.Store, restartMax, func(v *state.View) bool {
+		isolated, err = isolatedOf(v, record)
+		return isolated != nil || err != nil
+	}) {
+		return nil, fmt.Errorf("it did not restart without its clients within %s", restartMax)
 	}
-	for v := r.cfg.Store.View(); err == nil; v, err = r.cfg.Store.Next(ctx, v.Index()) {
-		now, ok := v.Volume(record.App, record.ID)
-		if !ok || !now.Restoring() {
-			return nil, errors.New("it has ended")
-		}
-		if loss := v.LossOf(now); loss != nil {
-			return nil, errors.New(loss.Cause)
-		}
-		for p := range v.LiveOf(record.Key()) { // the pause has told all copies before it to stop
-			if now.Isolated() && p.Kind == api.KindService && p.Desired == api.DesiredRun &&
-				p.Observed.State == api.StateRunning {
-				return p, nil
-			}
+	return isolated, err
+}
+
+// isolatedOf returns the process of a database that an upgrade has paused, once it runs, or why there will be none.
+func isolatedOf(v *state.View, record *api.VolumeRecord) (*api.Process, error) {
+	now, ok := v.Volume(record.App, record.ID)
+	if !ok || !now.Restoring() {
+		return nil, errors.New("it has ended")
+	}
+	if loss := v.LossOf(now); loss != nil {
+		return nil, errors.New(loss.Cause)
+	}
+	for p := range v.LiveOf(record.Key()) { // the pause has told all copies before it to stop
+		if now.Isolated() && p.Kind == api.KindService && p.Desired == api.DesiredRun &&
+			p.Observed.State == api.StateRunning {
+			return p, nil
 		}
 	}
-	return nil, fmt.Errorf("it did not restart without its clients within %s", pauseMax)
+	return nil, nil
 }

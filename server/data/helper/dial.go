@@ -2,7 +2,6 @@ package helper
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -22,5 +21,5 @@ func Dials(ctx context.Context, agents Agents, node api.NodeID, addr string) boo
 	}
 	_ = stream.Send(&pb.Frame{Kind: &pb.Frame_StdinClose{StdinClose: true}}) // fails if the node has answered already
 	f, err := stream.Recv()
-	return err != nil || !strings.Contains(f.GetFailure().GetMessage(), "cannot connect")
+	return err != nil || !api.HasReason(f.GetFailure().Err(), api.ReasonCannotConnect)
 }

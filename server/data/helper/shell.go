@@ -68,7 +68,7 @@ func Shell(ctx context.Context, agents Agents, p *api.Process, script string, in
 			}
 			return nil
 		case *pb.Frame_Failure:
-			return &api.Error{Code: api.Code(k.Failure.GetCode()), Message: k.Failure.GetMessage()}
+			return k.Failure.Err()
 		}
 		if cause := context.Cause(ctx); err != nil && cause != nil {
 			return cause

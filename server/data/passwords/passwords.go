@@ -18,15 +18,8 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
 	"slipway/server/steps/passwords"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
 
 // Secrets opens the secrets in the state.
 type Secrets interface {
@@ -36,7 +29,7 @@ type Secrets interface {
 
 // Config is what Run needs.
 type Config struct {
-	Store   Store
+	Store   term.Store
 	Agents  helper.Agents
 	Secrets Secrets
 	Now     func() time.Time
@@ -44,8 +37,8 @@ type Config struct {
 }
 
 const (
-	// lookEvery is the wait between two looks at a change, and tryAgain that after an error.
-	lookEvery, tryAgain = 250 * time.Millisecond, 2 * time.Second
+	// lookEvery is the wait between two looks at a change.
+	lookEvery = 250 * time.Millisecond
 	// tellMax limits the wait for a database.
 	tellMax = time.Minute
 )
@@ -57,36 +50,26 @@ type told struct {
 	logins  int // how many work
 }
 
-// keeper has a goroutine for each resource with something to do.
+// keeper remembers what the databases know.
 type keeper struct {
 	Config
+
 	mu   sync.Mutex
-	busy map[api.VolumeID]bool
 	told map[api.VolumeID]told
 }
 
 // Run keeps the passwords of all resources until ctx ends. A new leader tells each database again.
 func Run(ctx context.Context, cfg Config) error {
-	k := &keeper{Config: cfg, busy: map[api.VolumeID]bool{}, told: map[api.VolumeID]told{}}
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	for v := cfg.Store.View(); ; {
-		k.mu.Lock()
-		for r := range v.Passwords() {
-			if !k.busy[r.ID] && k.open(v, r) {
-				k.busy[r.ID] = true
-				tasks.Go(func() { k.keep(ctx, r.App, r.ID) })
-			}
-		}
-		k.mu.Unlock()
-		var err error
-		if v, err = cfg.Store.Next(ctx, v.Index()); err != nil {
-			if ctx.Err() != nil {
-				return nil
-			}
-			return err
-		}
-	}
+	k := &keeper{Config: cfg, told: map[api.VolumeID]told{}}
+	term.Each(ctx, cfg.Store, term.Work[api.VolumeID, *api.VolumeRecord]{
+		Wanted: func(v *state.View) map[api.VolumeID]*api.VolumeRecord {
+			all := state.ByID(v.Passwords())
+			maps.DeleteFunc(all, func(_ api.VolumeID, r *api.VolumeRecord) bool { return !k.open(v, r) })
+			return all
+		},
+		Do: k.keep, Failed: "password of a resource not set yet", Log: cfg.Log,
+	})
+	return nil
 }
 
 // due returns what a process must have been told.
@@ -94,35 +77,24 @@ func due(r *api.VolumeRecord, p *api.Process) told {
 	return told{p.ID, r.Password.Number, len(new(api.Logins).Accepted(r.Password.Phase))}
 }
 
-// open reports whether there is something to do for a resource. The caller holds mu.
+// open reports whether there is something to do for a resource.
 func (k *keeper) open(v *state.View, r *api.VolumeRecord) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	p := passwords.Server(v, r)
 	return !r.Password.Phase.Ended() || p != nil && k.told[r.ID] != due(r, p)
 }
 
-// next returns a resource and the newest state. If there is nothing to do, it returns nil, and Run may begin again.
-func (k *keeper) next(app api.AppName, id api.VolumeID) (*state.View, *api.VolumeRecord) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	v := k.Store.View()
-	if r, ok := v.Volume(app, id); ok && r.Password != nil && k.open(v, r) {
-		return v, r
-	}
-	delete(k.busy, id)
-	return nil, nil
-}
-
-func (k *keeper) keep(ctx context.Context, app api.AppName, id api.VolumeID) {
-	for v, r := k.next(app, id); r != nil; v, r = k.next(app, id) {
-		wait := lookEvery
-		if err := k.step(ctx, v, r); err != nil && ctx.Err() == nil {
-			k.Log.Warn("password of a resource not set yet", "app", app, "resource", r.Name(), "err", err)
-			wait = tryAgain
+// keep takes steps for a resource until there is nothing to do.
+func (k *keeper) keep(ctx context.Context, asked *api.VolumeRecord) error {
+	for {
+		v := k.Store.View()
+		r, ok := v.Volume(asked.App, asked.ID)
+		if !ok || r.Password == nil || !k.open(v, r) {
+			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
+		if err := k.step(ctx, v, r); err != nil || !term.Sleep(ctx, lookEvery) {
+			return err
 		}
 	}
 }
@@ -144,7 +116,7 @@ func (k *keeper) step(ctx context.Context, v *state.View, r *api.VolumeRecord) e
 	}
 	facts.Now = k.Now()
 	for _, cmd := range passwords.Step(v, r, facts) { // the state refuses what is out of date
-		if _, failed := k.Store.Propose(ctx, state.Entry{At: k.Now(), Actor: "rack", Command: cmd}); failed != nil {
+		if failed := term.Try(ctx, k.Store, k.Now, cmd); term.Unrefused(failed) != nil {
 			return errors.Join(err, failed)
 		}
 	}

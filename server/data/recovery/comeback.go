@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // triesMax is how often a source is tried before an older one is: a restore also fails if a server restarts.
@@ -14,7 +15,7 @@ const triesMax = 2
 
 // runComebacks restores the databases and volumes of a rack that has come back, until all have a result or ctx ends.
 func (k *Keeper) runComebacks(ctx context.Context) {
-	for open := true; open; open = open && pause(ctx, retryMin/2, nil) {
+	for open := true; open; open = open && term.Sleep(ctx, retryMin/2) {
 		v := k.cfg.Store.View()
 		open = false
 		for _, c := range v.Recovery().Comebacks {
@@ -36,24 +37,23 @@ func (k *Keeper) advance(ctx context.Context, v *state.View, c api.Comeback) err
 		if c.Status == api.RestoreRunning {
 			return nil
 		}
-		return k.propose(ctx, state.NoteComeback{Comeback: c})
+		return term.Try(ctx, k.cfg.Store, time.Now, state.NoteComeback{Comeback: c})
 	}
 	sources, err := k.sourcesOf(ctx, v, r)
 	if err != nil {
 		return err
 	}
 	c, next := attempt(r, c, sources)
-	if err := k.propose(ctx, state.NoteComeback{Comeback: c}); err != nil || next == nil {
+	if err := term.Try(ctx, k.cfg.Store, time.Now, state.NoteComeback{Comeback: c}); err != nil || next == nil {
 		return err
 	}
-	res, err := k.cfg.Store.Propose(ctx,
-		state.Entry{At: time.Now(), Actor: "rack", Command: next.begin(api.NewIDs(k.cfg.Rand()).Suffix())})
-	if err != nil || res.Err == nil {
+	err = term.Try(ctx, k.cfg.Store, time.Now, next.begin(api.NewIDs(k.cfg.Rand()).Suffix()))
+	if !term.Refused(err) {
 		return err
 	}
 	c.Attempts = slices.Clone(c.Attempts)
-	c.Attempts[len(c.Attempts)-1].Failure = res.Err.Error()
-	return k.propose(ctx, state.NoteComeback{Comeback: c})
+	c.Attempts[len(c.Attempts)-1].Failure = err.Error()
+	return term.Try(ctx, k.cfg.Store, time.Now, state.NoteComeback{Comeback: c})
 }
 
 // review returns a comeback with the result of its last attempt, and its record if another attempt is due.
@@ -85,7 +85,7 @@ func review(v *state.View, c api.Comeback) (api.Comeback, *api.VolumeRecord) {
 	case r.Restore != nil && r.Restore.Into.Number == last.Generation:
 		last.Failure = r.Restore.Message
 	default:
-		last.Failure = "the leader of the rack changed meanwhile"
+		last.Failure = api.LeaderChanged
 	}
 	return c, r
 }

@@ -66,9 +66,9 @@ func newMemory(t *testing.T) memory {
 
 // backUp adds a proved backup of the database.
 func (m memory) backUp(id api.BackupID, age time.Duration, stored bool) {
-	b := api.Backup{ID: id, App: "shop", Resource: "db", Status: api.BackupRunning, Created: time.Now().Add(-age), Digest: "d"}
+	b := api.Backup{ID: id, App: "shop", Resource: "db", Status: api.BackupRunning, Created: time.Now().Add(-age)}
 	m.must(state.PutBackup{Backup: b})
-	b.Status, b.Ended = api.BackupProved, b.Created
+	b.Status, b.Ended, b.Digest = api.BackupProved, b.Created, "d"
 	if m.must(state.PutBackup{Backup: b}); stored {
 		m.must(state.StoreBackup{Name: state.BackupName(&b), Elsewhere: "https://s3.test/b"})
 	}

@@ -15,14 +15,12 @@ import (
 	"slipway/server/blobs/bucket"
 	"slipway/server/blobs/registry"
 	"slipway/server/blobs/vault"
+	"slipway/server/term"
 )
 
 // Store is the replicated state.
 type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
+	term.Store
 	// Export writes a view with extra files, in plain text.
 	Export(ctx context.Context, w io.Writer, view *state.View, extra map[string][]byte) error
 }
@@ -74,15 +72,13 @@ func (k *Keeper) Run(ctx context.Context) error {
 		var watch sync.WaitGroup
 		watch.Go(func() {
 			defer changed()
-			for now, err := v, error(nil); err == nil && settingsOf(now) == settingsOf(v); {
-				now, err = k.cfg.Store.Next(same, now.Index())
-			}
+			_, _ = term.Await(same, k.cfg.Store, func(now *state.View) bool { return settingsOf(now) != settingsOf(v) })
 		})
-		for wait := retryMin; same.Err() == nil; wait = min(2*wait, retryMax) {
+		for failures := 1; same.Err() == nil; failures++ {
 			if err := k.keep(same, v); err != nil && same.Err() == nil {
 				k.cannotBegin(same, v, err)
 			}
-			pause(same, wait, nil)
+			term.Sleep(same, term.Backoff{Min: retryMin, Max: retryMax}.After(failures))
 		}
 		watch.Wait()
 	}
@@ -127,28 +123,19 @@ func (k *Keeper) keep(ctx context.Context, v *state.View) error {
 			return err
 		}
 	}
-	return k.propose(ctx, state.BeginLife{ID: newLife(k.cfg.Rand()), Epoch: k.cfg.Epoch})
+	return term.Try(ctx, k.cfg.Store, time.Now, state.BeginLife{ID: newLife(k.cfg.Rand()), Epoch: k.cfg.Epoch})
 }
 
 // cannotBegin records why nothing is written.
 func (k *Keeper) cannotBegin(ctx context.Context, v *state.View, why error) {
 	if k.cfg.Store.View().Recovery().Status.Problem == "" {
 		status := api.BucketStatus{At: time.Now(), Problem: why.Error(), Failing: time.Now()}
-		why = errors.Join(why, k.propose(ctx, state.NoteBucket{Life: v.Recovery().Life.ID, Status: status}))
+		why = errors.Join(why, term.Try(ctx, k.cfg.Store, time.Now, state.NoteBucket{Life: v.Recovery().Life.ID, Status: status}))
 	}
 	k.cfg.Log.Warn("nothing is written to the bucket", "err", why)
 }
 
 func newLife(seed uint64) string { return strings.ToLower(api.NewIDs(seed).Suffix()) }
-
-// propose applies a command, or returns why not.
-func (k *Keeper) propose(ctx context.Context, cmd state.Command) error {
-	res, err := k.cfg.Store.Propose(ctx, state.Entry{At: time.Now(), Actor: "rack", Command: cmd})
-	if err == nil && res.Err != nil {
-		return res.Err
-	}
-	return err
-}
 
 // Describe says what the bucket has now. Only the leader knows more than the state.
 func (k *Keeper) Describe(ctx context.Context, v *state.View) *api.Recovery {
@@ -180,8 +167,8 @@ func (k *Keeper) Check(ctx context.Context) error {
 	return s.note(ctx)
 }
 
-// pause waits for a time or a value, and reports whether ctx still lasts.
-func pause(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
+// rest waits for a time or a value, and reports whether ctx still lasts.
+func rest(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

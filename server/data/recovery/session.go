@@ -12,6 +12,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/blobs/vault"
+	"slipway/server/term"
 )
 
 const (
@@ -67,13 +68,13 @@ func (s *session) run(ctx context.Context) {
 	})
 	loops.Go(func() {
 		// Restarts and elections must not put the check off for ever.
-		pause(ctx, max(markEvery, time.Hour-time.Since(cmp.Or(s.status(time.Now()).Checked, s.life.Began))), nil)
+		term.Sleep(ctx, max(markEvery, time.Hour-time.Since(cmp.Or(s.status(time.Now()).Checked, s.life.Began))))
 		s.repeat(ctx, "check", time.Hour, func(ctx context.Context) error {
 			now := time.Now()
 			return s.check(ctx, func(name string) bool { return vault.Due(name, now, checkHours) })
 		})
 	})
-	for pause(ctx, lookEvery, nil) {
+	for term.Sleep(ctx, lookEvery) {
 		if err := s.note(ctx); err != nil && ctx.Err() == nil {
 			s.cfg.Log.Warn("status of the bucket not recorded", "err", err)
 		}
@@ -89,10 +90,10 @@ func (s *session) repeat(ctx context.Context, name string, every time.Duration, 
 		s.mu.Unlock()
 		if err == nil {
 			retry = retryMin
-			pause(ctx, every, nil)
+			term.Sleep(ctx, every)
 			continue
 		}
-		pause(ctx, retry, nil)
+		term.Sleep(ctx, retry)
 		retry = min(2*retry, max(retryMax, every/10))
 	}
 }
@@ -165,7 +166,7 @@ func (s *session) note(ctx context.Context) error {
 		old.Lost.Count == status.Lost.Count && slices.Equal(old.Twins, status.Twins) {
 		return nil
 	}
-	return s.propose(ctx, state.NoteBucket{Life: s.life.ID, Status: status})
+	return term.Try(ctx, s.cfg.Store, time.Now, state.NoteBucket{Life: s.life.ID, Status: status})
 }
 
 // mark says that this life goes on, and looks for twins. foreign counts how often in a row another writer has replaced
@@ -184,7 +185,7 @@ func (s *session) mark(ctx context.Context, foreign *int) error {
 		*foreign = 0
 	}
 	if *foreign > 2 {
-		return s.propose(ctx, state.BeginLife{ID: newLife(s.cfg.Rand()), Epoch: s.cfg.Epoch, Twin: true})
+		return term.Try(ctx, s.cfg.Store, time.Now, state.BeginLife{ID: newLife(s.cfg.Rand()), Epoch: s.cfg.Epoch, Twin: true})
 	}
 	return s.findTwins(ctx)
 }

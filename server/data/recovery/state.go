@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -18,6 +17,7 @@ import (
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/blobs/vault"
+	"slipway/server/term"
 )
 
 const (
@@ -83,7 +83,7 @@ func (s *session) save(ctx context.Context) error {
 		return err
 	}
 	rest := 10 * time.Since(began) // a large rack that never rests must not spend its time on this
-	defer pause(ctx, rest, nil)
+	defer term.Sleep(ctx, rest)
 	name, sum := stored{v.Index(), now.Truncate(time.Millisecond), api.RecoveryKeyID(recipient)}, sha256.Sum256(sealed)
 	if err := s.at.states().Put(ctx, name.String(), bytes.NewReader(sealed), int64(len(sealed))); err != nil {
 		return err
@@ -145,7 +145,7 @@ func (s *session) mayBegin(v *state.View) bool {
 func lacksDumps(v *state.View, life state.Life) bool {
 	first := len(v.Recovery().Former) == 0
 	return slices.ContainsFunc(v.BackupsToStore(), func(b *api.Backup) bool {
-		givenUp := strings.HasPrefix(b.StoreProblem, state.NoCopyLeft) || first && b.StoreProblem != ""
+		givenUp := api.ReasonNoCopyLeft.Explains(b.StoreReason, b.StoreProblem) || first && b.StoreProblem != ""
 		return b.Created.Before(life.Began) && b.Elsewhere != life.Bucket && !givenUp
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
 
 // sourceMax is how long a rehearsal waits for a database that has data and is not ready.
@@ -54,28 +55,17 @@ func (r *rehearsal) source(ctx context.Context, spec *api.ServiceSpec) (*api.Pro
 	ctx, cancel := context.WithTimeout(ctx, sourceMax)
 	defer cancel()
 	k := api.ServiceKey{App: r.deployment.App, Service: spec.Name}
-	for v := r.Store.View(); len(spec.Volumes) > 0; {
-		if p := serving(v, k); p != nil {
-			return p, nil
-		}
-		if !slices.ContainsFunc(v.VolumesOf(k), func(r *api.VolumeRecord) bool { return len(r.Current.Used) > 0 }) {
-			break
-		}
-		var err error
-		if v, err = r.Store.Next(ctx, v.Index()); err != nil {
-			return nil, fmt.Errorf("it has data, and does not run; see: slipway resources -a %s", k.App)
-		}
+	if len(spec.Volumes) == 0 {
+		return nil, nil
 	}
-	return nil, nil
-}
-
-func serving(v *state.View, k api.ServiceKey) *api.Process {
-	for p := range v.LiveOf(k) {
-		if p.Kind == api.KindService && p.Ready && p.Desired == api.DesiredRun {
-			return p
-		}
+	v, err := term.Await(ctx, r.Store, func(v *state.View) bool {
+		return v.Primary(k) != nil ||
+			!slices.ContainsFunc(v.VolumesOf(k), func(r *api.VolumeRecord) bool { return len(r.Current.Used) > 0 })
+	})
+	if err != nil {
+		return nil, fmt.Errorf("it has data, and does not run; see: slipway resources -a %s", k.App)
 	}
-	return nil
+	return v.Primary(k), nil
 }
 
 // room returns the disk space for a copy: its data, and their dump or a table that a hook writes anew.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/server/data/helper"
 )
 
 // bootMax is how long a service may take to become healthy beyond its grace period, as in a deployment.
@@ -42,8 +43,8 @@ func (r *rehearsal) check(ctx context.Context, m member, before *verdict) (found
 			return err
 		}
 		began := r.Now()
-		p, err = r.await(ctx, p.ID, limit, func(p *api.Process) bool { return judge(p, m.spec, false).reason != "" })
-		if err != nil && !errors.Is(err, errLate) {
+		p, err = r.helpers.Await(ctx, p.ID, limit, func(p *api.Process) bool { return judge(p, m.spec, false).reason != "" })
+		if err != nil && !errors.Is(err, helper.ErrLimit) {
 			return err
 		}
 		found = judge(p, m.spec, true)

@@ -8,21 +8,13 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
 
 // Secrets opens and seals the secrets in the state.
 type Secrets interface {
@@ -34,7 +26,7 @@ type Secrets interface {
 
 // Config is what Run needs.
 type Config struct {
-	Store   Store
+	Store   term.Store
 	Agents  helper.Agents
 	Secrets Secrets
 	Rand    func() uint64
@@ -48,46 +40,35 @@ const (
 	// rehearsalMax limits a rehearsal, and hookMax each of its hooks, as in a deployment.
 	rehearsalMax = 12 * time.Hour
 	hookMax      = time.Hour
-	// putAgain is the wait before a command is proposed again after an error.
-	putAgain = time.Second
 )
 
 // Run carries out the rehearsals that the state asks for, until ctx ends.
 func Run(ctx context.Context, cfg Config) error {
-	cfg.Agents = patient{cfg.Agents}
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	begun := map[api.DeploymentID]context.CancelFunc{}
-	for v := cfg.Store.View(); ; {
-		for d := range v.DeploymentsOpen() {
-			if _, ok := v.Rehearsing(d.ID); ok && begun[d.ID] == nil {
-				ctx, cancel := context.WithCancel(ctx)
-				begun[d.ID] = cancel
-				tasks.Go(func() { (&rehearsal{Config: cfg, deployment: d}).run(ctx) })
-			}
-		}
-		for id, cancel := range begun {
-			if _, ok := v.Rehearsing(id); !ok {
-				cancel()
-				delete(begun, id)
-			}
-		}
-		var err error
-		if v, err = cfg.Store.Next(ctx, v.Index()); err != nil {
-			for _, cancel := range begun {
-				cancel()
-			}
-			if ctx.Err() != nil {
-				return nil
-			}
-			return err
+	cfg.Agents = helper.Patient{Agents: cfg.Agents}
+	term.Each(ctx, cfg.Store, term.Work[api.DeploymentID, *api.Deployment]{
+		Wanted: rehearsing,
+		Do: func(ctx context.Context, d *api.Deployment) error {
+			(&rehearsal{Config: cfg, helpers: helper.Leader{Store: cfg.Store, Now: cfg.Now}, deployment: d}).run(ctx)
+			return nil
+		},
+	})
+	return nil
+}
+
+func rehearsing(v *state.View) map[api.DeploymentID]*api.Deployment {
+	all := map[api.DeploymentID]*api.Deployment{}
+	for d := range v.DeploymentsOpen() {
+		if _, ok := v.Rehearsing(d.ID); ok {
+			all[d.ID] = d
 		}
 	}
+	return all
 }
 
 // rehearsal is one attempt.
 type rehearsal struct {
 	Config
+	helpers    helper.Leader
 	deployment *api.Deployment
 	result     api.Rehearsal
 	failure    *api.Failure
@@ -196,22 +177,20 @@ func (r *rehearsal) open(v *state.View, id api.ReleaseID) (o *opened, err error)
 }
 
 // awaitHooks waits for the hook of a deployment that this one has superseded: the copies must have what it changes.
-// Its first command ends what an earlier leader has begun.
 func (r *rehearsal) awaitHooks(ctx context.Context) error {
-	for v, doing := r.Store.View(), "begins"; ; doing = "waits for the hook of an earlier deployment" {
-		if err := r.say(ctx, doing); err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(slices.Collect(v.ProcessesOfApp(r.deployment.App)), func(p *api.Process) bool {
+	noHook := func(v *state.View) bool {
+		return !slices.ContainsFunc(slices.Collect(v.ProcessesOfApp(r.deployment.App)), func(p *api.Process) bool {
 			return p.Live() && p.Run != nil && p.Run.Hook == api.HookBefore
-		}) {
-			return nil
-		}
-		var err error
-		if v, err = r.Store.Next(ctx, v.Index()); err != nil {
-			return err
-		}
+		})
 	}
+	if err := r.say(ctx, "begins"); err != nil || noHook(r.Store.View()) {
+		return err
+	}
+	if err := r.say(ctx, "waits for the hook of an earlier deployment"); err != nil {
+		return err
+	}
+	_, err := term.Await(ctx, r.Store, noHook)
+	return err
 }
 
 // say records what the rehearsal does now.
@@ -226,23 +205,5 @@ func (r *rehearsal) say(ctx context.Context, doing string) error {
 func (r *rehearsal) put(ctx context.Context) error {
 	result := r.result
 	result.Copies, result.Old = slices.Clone(result.Copies), slices.Clone(result.Old) // the state may keep them
-	return r.propose(ctx, state.PutRehearsal{Deployment: r.deployment.ID, Rehearsal: result, Failure: r.failure})
-}
-
-// propose tries until the state has accepted or refused a command.
-func (r *rehearsal) propose(ctx context.Context, cmd state.Command) error {
-	for {
-		res, err := r.Store.Propose(ctx, state.Entry{At: r.Now(), Actor: "rack", Command: cmd})
-		switch {
-		case err == nil && res.Err != nil:
-			return res.Err
-		case err == nil:
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(putAgain):
-		}
-	}
+	return term.Do(ctx, r.Store, r.Now, state.PutRehearsal{Deployment: r.deployment.ID, Rehearsal: result, Failure: r.failure})
 }

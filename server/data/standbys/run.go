@@ -13,15 +13,8 @@ import (
 	"slipway/server/data/helper"
 	"slipway/server/steps"
 	"slipway/server/steps/standbys"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
 
 // Secrets opens the secrets of a release.
 type Secrets interface {
@@ -30,7 +23,7 @@ type Secrets interface {
 
 // Config configures Run.
 type Config struct {
-	Store   Store
+	Store   term.Store
 	Agents  helper.Agents
 	Secrets Secrets
 	Rand    func() uint64
@@ -47,58 +40,23 @@ const (
 // database is the loop of one database.
 type database struct {
 	Config
-	app     api.AppName
-	volume  api.VolumeID
-	leader  time.Time
-	changed chan struct{} // capacity 1
-	stop    context.CancelFunc
+	app    api.AppName
+	volume api.VolumeID
+	leader time.Time
 }
 
 // Run keeps the standbys of all databases, until ctx ends.
 func Run(ctx context.Context, cfg Config) error {
-	var loops sync.WaitGroup
-	defer loops.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	leader, running := time.Now(), map[api.VolumeID]*database{}
-	for v := cfg.Store.View(); ; {
-		now := map[api.VolumeID]*database{}
-		for r := range v.Replicated("") {
-			d := running[r.ID]
-			if delete(running, r.ID); d == nil {
-				own, stop := context.WithCancel(ctx)
-				d = &database{cfg, r.App, r.ID, leader, make(chan struct{}, 1), stop}
-				loops.Go(func() { d.run(own) })
-			}
-			select {
-			case d.changed <- struct{}{}:
-			default:
-			}
-			now[r.ID] = d
-		}
-		for _, d := range running {
-			d.stop()
-		}
-		running = now
-		if !sleep(ctx, lookEvery) {
+	leader := time.Now()
+	term.Each(ctx, cfg.Store, term.Work[api.VolumeID, *api.VolumeRecord]{
+		Wanted: func(v *state.View) map[api.VolumeID]*api.VolumeRecord { return state.ByID(v.Replicated("")) },
+		Rest:   lookEvery,
+		Do: func(ctx context.Context, r *api.VolumeRecord) error {
+			(&database{cfg, r.App, r.ID, leader}).run(ctx)
 			return nil
-		}
-		var err error
-		if v, err = cfg.Store.Next(ctx, v.Index()); err != nil && ctx.Err() == nil {
-			return err
-		} else if err != nil {
-			return nil
-		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
+		},
+	})
+	return nil
 }
 
 // answered is an order with its answer.
@@ -111,9 +69,11 @@ type answered struct {
 func (d *database) run(ctx context.Context) {
 	var orders sync.WaitGroup
 	defer orders.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	var watch standbys.Watch
 	c := &copies{cfg: d.Config, life: ctx, sessions: map[api.ProcessID]session{}}
-	answers := make(chan answered)
+	answers, changed := make(chan answered), term.Changes(ctx, d.Store, lookEvery, &orders)
 	for ctx.Err() == nil {
 		var next standbys.Decision
 		v := d.Store.View()
@@ -140,7 +100,10 @@ func (d *database) run(ctx context.Context) {
 		select {
 		case a := <-answers:
 			watch.Answered(a.Order, a.Answer, time.Now())
-		case <-d.changed:
+		case _, open := <-changed:
+			if !open {
+				return
+			}
 		case <-due:
 		case <-ctx.Done():
 		}
@@ -150,9 +113,11 @@ func (d *database) run(ctx context.Context) {
 // carryOut carries out an order. It gives up when its process has ended.
 func (d *database) carryOut(ctx context.Context, c *copies, o standbys.Order) standbys.Answer {
 	began := time.Now()
-	ctx, ended := helper.WhileLive(ctx, d.Store, o.Process.ID)
-	defer ended()
-	a := c.carryOut(ctx, o)
+	var a standbys.Answer
+	_ = helper.While(ctx, d.Store, []*api.Process{o.Process}, func(ctx context.Context) error { // a has the error
+		a = c.carryOut(ctx, o)
+		return nil
+	})
 	if o.Kind != standbys.Poll || a.Problem != "" {
 		d.Log.Debug("order answered", "app", d.app, "process", o.Process.ID, "order", o.Kind, "revision", o.Revision,
 			"took", time.Since(began), "position", a.Position, "problem", a.Problem)
@@ -162,10 +127,7 @@ func (d *database) carryOut(ctx context.Context, c *copies, o standbys.Order) st
 
 // propose reports whether a command was applied.
 func (d *database) propose(ctx context.Context, cmd state.Command) bool {
-	res, err := d.Store.Propose(ctx, state.Entry{At: time.Now(), Actor: "rack", Command: cmd})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+	err := term.Try(ctx, d.Store, time.Now, cmd)
 	if err != nil {
 		d.Log.Debug("command rejected", "app", d.app, "command", cmd.Type(), "err", err)
 	}

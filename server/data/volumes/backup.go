@@ -14,10 +14,9 @@ import (
 
 // runBackup makes and proves the backup that a record asks for, and records the result. It begins anew what an earlier
 // leader has not finished.
-func (r *runner) runBackup(ctx context.Context, record *api.VolumeRecord) {
+func (r *runner) runBackup(ctx context.Context, record *api.VolumeRecord) error {
 	b := *record.BackingUp()
-	open := func(now *api.VolumeRecord) bool { return now.BackingUp() != nil && now.BackingUp().ID == b.ID }
-	err := inTurn(ctx, r.backups, func() error {
+	err := r.backups.Take(ctx, func() error {
 		if d, err := r.shelf(record.ID).read(ctx, b.ID); err == nil {
 			b = d.Backup
 			return nil
@@ -27,12 +26,11 @@ func (r *runner) runBackup(ctx context.Context, record *api.VolumeRecord) {
 			return api.NotFound("volume", string(record.ID), nil)
 		}
 		d := &description{Backup: b, List: api.NewIDs(r.Rand()).Suffix()}
-		err := r.while(ctx, now, open, []api.NodeID{now.Current.Node},
-			func(ctx context.Context) error { return r.create(ctx, now, d) })
+		err := r.on(ctx, []api.NodeID{now.Current.Node}, func(ctx context.Context) error { return r.create(ctx, now, d) })
 		if err != nil {
 			return err
 		}
-		r.prove(ctx, now, open, d)
+		r.prove(ctx, now, d)
 		if d.Backup.Ended = r.Now(); ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -49,7 +47,7 @@ func (r *runner) runBackup(ctx context.Context, record *api.VolumeRecord) {
 	if b.Status == api.BackupDamaged {
 		end.Damaged = r.shelf(record.ID).alsoDamaged(ctx, record, b.ID)
 	}
-	r.end(ctx, end)
+	return r.end(ctx, end)
 }
 
 // alsoDamaged reads the backups that share a pack with a damaged one, and returns what is wrong with each.
@@ -183,9 +181,7 @@ const awaitedProofMax = api.GiB
 
 // prove restores a backup beside its volumes, and gives it its status. If the node cannot do that, the leader still
 // reads all of it, to find damage.
-func (r *runner) prove(
-	ctx context.Context, record *api.VolumeRecord, open func(*api.VolumeRecord) bool, d *description,
-) {
+func (r *runner) prove(ctx context.Context, record *api.VolumeRecord, d *description) {
 	s, b := r.shelf(record.ID), &d.Backup
 	if b.Deployment != "" && b.Size > awaitedProofMax {
 		b.Status = api.BackupUntried
@@ -195,7 +191,7 @@ func (r *runner) prove(
 		}
 		return
 	}
-	err := r.while(ctx, record, open, []api.NodeID{record.Current.Node}, func(ctx context.Context) error {
+	err := r.on(ctx, []api.NodeID{record.Current.Node}, func(ctx context.Context) error {
 		conn, end, err := r.connect(ctx, record.Current.Node, filetree.Request{Job: filetree.Prove,
 			Directory: directoryOf(record, record.Current), Volumes: b.Volumes, Size: filetree.Space(b.Files, b.Size)})
 		if err != nil {

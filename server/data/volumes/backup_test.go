@@ -294,7 +294,7 @@ func TestADeploymentWaitsForNoLongProof(t *testing.T) {
 	t.Parallel()
 	run := &runner{}
 	d := &description{Backup: api.VolumeBackup{Deployment: "D2", Size: awaitedProofMax + 1}}
-	run.prove(t.Context(), &api.VolumeRecord{}, nil, d) // it has no agent to ask
+	run.prove(t.Context(), &api.VolumeRecord{}, d) // it has no agent to ask
 	if d.Backup.Status != api.BackupUntried || !strings.Contains(d.Backup.Message, "D2 did not wait") {
 		t.Errorf("%+v", d.Backup)
 	}

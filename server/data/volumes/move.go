@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/internal/filetree"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // A move stops the service after a pass that took no longer than quickPass, or that was not much faster than the one
@@ -18,17 +19,15 @@ const (
 )
 
 // runMove does the move that a record asks for, and records the result.
-func (r *runner) runMove(ctx context.Context, record *api.VolumeRecord) {
-	into := record.Move.Into
-	open := func(now *api.VolumeRecord) bool { return now.Moving() && now.Move.Into.Number == into.Number }
-	m, err := &move{runner: r}, errLeader
+func (r *runner) runMove(ctx context.Context, record *api.VolumeRecord) error {
+	into, m := record.Move.Into, &move{runner: r}
+	err := error(errLeader)
 	if record.Move.Status == api.MoveRequested {
-		err = r.while(ctx, record, open, []api.NodeID{record.Current.Node, into.Node}, func(ctx context.Context) error {
-			return inTurn(ctx, r.moves, func() error { return m.run(ctx, record) })
-		})
+		err = r.on(ctx, []api.NodeID{record.Current.Node, into.Node},
+			func(ctx context.Context) error { return m.run(ctx, record) })
 	}
-	r.end(ctx, state.EndMove{App: record.App, Volume: record.ID, Generation: into.Number, Size: m.size,
-		Failure: failure(err)})
+	return r.end(ctx, state.EndMove{App: record.App, Volume: record.ID, Generation: into.Number, Size: m.size,
+		Failure: failure(err), Reason: r.reason(err)})
 }
 
 // move is a move in progress. Agents have no open port, so the leader relays what one sends to the other.
@@ -36,11 +35,30 @@ type move struct {
 	*runner
 	from, to *filetree.Conn
 	size     api.Bytes
+	ends     []func() // of the connections
 }
 
+// run has a turn only for the bulk of the data. Then it may have to wait for its pause, and little is left to copy.
 func (m *move) run(ctx context.Context, record *api.VolumeRecord) error {
+	defer func() {
+		for _, end := range m.ends {
+			end()
+		}
+	}()
+	if err := m.moves.Take(ctx, func() error { return m.begin(ctx, record) }); err != nil {
+		return err
+	}
+	stop := state.PauseMove{App: record.App, Volume: record.ID, Generation: record.Move.Into.Number}
+	if err := m.pause(ctx, record, stop, m.catchUp); err != nil {
+		return err
+	}
+	return m.pass(true)
+}
+
+// begin connects to both nodes, and copies while the service runs.
+func (m *move) begin(ctx context.Context, record *api.VolumeRecord) error {
 	number := record.Move.Into.Number
-	if err := m.propose(ctx, state.StartMove{App: record.App, Volume: record.ID, Generation: number}); err != nil {
+	if err := term.Try(ctx, m.Store, m.Now, state.StartMove{App: record.App, Volume: record.ID, Generation: number}); err != nil {
 		return err
 	}
 	record, ok := m.Store.View().Volume(record.App, record.ID)
@@ -53,7 +71,7 @@ func (m *move) run(ctx context.Context, record *api.VolumeRecord) error {
 	if err != nil {
 		return err
 	}
-	defer end()
+	m.ends = append(m.ends, end)
 	all, err := from.HearSummary()
 	if err != nil {
 		return err
@@ -65,19 +83,12 @@ func (m *move) run(ctx context.Context, record *api.VolumeRecord) error {
 	if err != nil {
 		return err
 	}
-	defer end()
+	m.ends = append(m.ends, end)
 	if _, err := to.Hear(); err != nil {
 		return err
 	}
 	m.from, m.to = from, to
-	if err := m.catchUp(); err != nil {
-		return err
-	}
-	stop := state.PauseMove{App: record.App, Volume: record.ID, Generation: number}
-	if err := m.pause(ctx, record, stop, m.catchUp); err != nil {
-		return err
-	}
-	return m.pass(true)
+	return m.catchUp()
 }
 
 // catchUp copies while the service runs, until little is left, or it does not get less.

@@ -22,6 +22,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/blobs/vault"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
 
 var web = api.ServiceKey{App: "shop", Service: "web"}
@@ -220,7 +221,8 @@ func (r *rack) do(cmd state.Command) *api.VolumeRecord {
 	r.must(cmd)
 	ctx, cancel := context.WithTimeout(r.t.Context(), 2*time.Minute)
 	defer cancel()
-	r.check((&runner{Config: r.cfg}).await(ctx, func(v *state.View) bool { return len(slices.Collect(v.BusyVolumes())) == 0 }))
+	_, err := term.Await(ctx, r.cfg.Store, func(v *state.View) bool { return len(slices.Collect(v.BusyVolumes())) == 0 })
+	r.check(err)
 	return r.record()
 }
 

@@ -9,66 +9,58 @@ import (
 	"slipway/api"
 	"slipway/internal/filetree"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // nodeMax is how long a restore waits for a node.
 const nodeMax = 10 * time.Minute
 
 // runRestore does the restore that a record asks for, and records the result.
-func (r *runner) runRestore(ctx context.Context, record *api.VolumeRecord) {
-	into := record.Restore.Into.Directory
-	open := func(now *api.VolumeRecord) bool { return now.RestoringFiles() && now.Restore.Into.Directory == into }
-	err := errLeader
-	if files := record.Restore.Files; files.Started.IsZero() {
-		err = r.while(ctx, record, open, nil, func(ctx context.Context) error {
-			select {
-			case <-r.adopted:
-			case <-ctx.Done():
-			}
-			return r.restoreOnAnyNode(ctx, record, open)
-		})
-	} else if !files.Stopped.IsZero() {
-		err = fmt.Errorf("%w, when the path may have been replaced already", err)
+func (r *runner) runRestore(ctx context.Context, record *api.VolumeRecord) error {
+	into, files := record.Restore.Into.Directory, record.Restore.Files
+	var err error
+	switch saved, why := r.Store.View().Saved(record); {
+	case files.Path != "" && saved != "" && !saved.Kept():
+		err = fmt.Errorf("what it replaces was not backed up: %s; to go on without a backup, add --no-backup", why)
+	case files.Started.IsZero():
+		err = r.restoreOnAnyNode(ctx, record)
+	case state.MayRetry(record):
+		return r.end(ctx,
+			state.RetryRestore{App: record.App, Volume: record.ID, Into: into, Suffix: api.NewIDs(r.Rand()).Suffix()})
+	case files.Stopped.IsZero():
+		err = errLeader
+	default:
+		err = fmt.Errorf("%w, when the path may have been replaced already", errLeader)
 	}
-	r.end(ctx, state.EndFileRestore{App: record.App, Volume: record.ID, Into: into, Failure: failure(err)})
+	return r.end(ctx,
+		state.EndFileRestore{App: record.App, Volume: record.ID, Into: into, Failure: failure(err), Reason: r.reason(err)})
 }
 
 // restoreOnAnyNode waits until a node can take a restore, and does it there. It has no turn while it waits.
-func (r *runner) restoreOnAnyNode(
-	ctx context.Context, asked *api.VolumeRecord, open func(*api.VolumeRecord) bool,
-) error {
-	for began := r.Now(); ; {
-		var node api.NodeID
-		whyNot := ""
-		err := inTurn(ctx, r.restores, func() error {
-			v := r.Store.View()
-			record, ok := v.Volume(asked.App, asked.ID)
-			if !ok || !open(record) {
-				return nil // ctx is about to end
-			}
-			if node, whyNot = v.RestoreNode(record); whyNot != "" {
-				return nil
-			}
-			return r.while(ctx, record, open, []api.NodeID{node},
-				func(ctx context.Context) error { return r.restore(ctx, record, node) })
-		})
-		switch {
-		case err != nil || node != "":
-			return err
-		case r.Now().Sub(began) > nodeMax:
-			return fmt.Errorf("no node took it for %s: %s", nodeMax, whyNot)
-		}
-		if err := sleep(ctx, again); err != nil {
-			return err
-		}
+func (r *runner) restoreOnAnyNode(ctx context.Context, asked *api.VolumeRecord) error {
+	select {
+	case <-r.adopted:
+	case <-ctx.Done():
 	}
+	var record *api.VolumeRecord
+	var node api.NodeID
+	whyNot := "it has ended"
+	if !term.AwaitFor(ctx, r.Store, nodeMax, func(v *state.View) bool {
+		if record, _ = v.Volume(asked.App, asked.ID); record != nil && record.RestoringFiles() {
+			node, whyNot = v.RestoreNode(record)
+		}
+		return whyNot == ""
+	}) {
+		return fmt.Errorf("no node took it for %s: %s", nodeMax, whyNot)
+	}
+	return r.on(ctx, []api.NodeID{node}, func(ctx context.Context) error { return r.restore(ctx, record, node) })
 }
 
 // restore sends the files of a backup to a node.
 func (r *runner) restore(ctx context.Context, record *api.VolumeRecord, node api.NodeID) error {
 	into := record.Restore.Into.Directory
 	start := state.StartFileRestore{App: record.App, Volume: record.ID, Into: into, Node: node}
-	if err := r.propose(ctx, start); err != nil {
+	if err := term.Try(ctx, r.Store, r.Now, start); err != nil {
 		return err
 	}
 	record, ok := r.Store.View().Volume(record.App, record.ID)
@@ -83,15 +75,17 @@ func (r *runner) restore(ctx context.Context, record *api.VolumeRecord, node api
 	if record.Restore.Files.Path != "" {
 		return r.replace(ctx, record, s, d)
 	}
-	conn, end, err := r.connect(ctx, node, filetree.Request{
-		Job: filetree.Restore, Directory: directoryOf(record, record.Restore.Into), Volumes: d.Backup.Volumes,
-		Size: filetree.Space(d.Backup.Files, d.Backup.Size), Image: imageOf(r.Store.View(), record),
+	return r.restores.Take(ctx, func() error {
+		conn, end, err := r.connect(ctx, node, filetree.Request{
+			Job: filetree.Restore, Directory: directoryOf(record, record.Restore.Into), Volumes: d.Backup.Volumes,
+			Size: filetree.Space(d.Backup.Files, d.Backup.Size), Image: imageOf(r.Store.View(), record),
+		})
+		if err != nil {
+			return err
+		}
+		defer end()
+		return s.unpack(ctx, d, "", conn)
 	})
-	if err != nil {
-		return err
-	}
-	defer end()
-	return s.unpack(ctx, d, "", conn)
 }
 
 // replace restores one path into the generation in use. The service stops only while it is renamed into its place.
@@ -113,11 +107,11 @@ func (r *runner) replace(ctx context.Context, record *api.VolumeRecord, s shelf,
 		return err
 	}
 	defer end()
-	if err := s.unpack(ctx, d, path, conn); err != nil {
+	if err := r.restores.Take(ctx, func() error { return s.unpack(ctx, d, path, conn) }); err != nil {
 		return err
 	}
 	stop := state.PauseFileRestore{App: record.App, Volume: record.ID, Into: record.Restore.Into.Directory}
-	if err := r.pause(ctx, record, stop, func() error { return nil }); err != nil {
+	if err := r.pause(ctx, record, stop, nil); err != nil {
 		return err
 	}
 	if err := conn.Ask(filetree.Note{}); err != nil {

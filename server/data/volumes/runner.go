@@ -21,15 +21,8 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/blobs/vault"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
 
 // Vault keeps the files of backups; see vault.Store.
 type Vault interface {
@@ -42,7 +35,7 @@ type Vault interface {
 
 // Config configures Run.
 type Config struct {
-	Store  Store
+	Store  term.Store
 	Agents helper.Agents
 	Vault  Vault
 	Rand   func() uint64
@@ -53,8 +46,8 @@ type Config struct {
 // runner is one term of a leader.
 type runner struct {
 	Config
-	// Each has a value for a job of its kind that is in progress.
-	backups, restores, moves chan struct{}
+	helpers                  helper.Leader
+	backups, restores, moves term.Turns
 	// adopted is closed when the vault was searched for backups that the state does not know.
 	adopted chan struct{}
 }
@@ -64,83 +57,49 @@ const concurrentMax = 2
 
 // Run does the backups, restores and moves that the state asks for, until ctx ends.
 func Run(ctx context.Context, cfg Config) error {
-	r := &runner{Config: cfg, adopted: make(chan struct{}), backups: make(chan struct{}, concurrentMax),
-		restores: make(chan struct{}, concurrentMax), moves: make(chan struct{}, concurrentMax)}
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
+	cfg.Agents = helper.Patient{Agents: cfg.Agents}
+	r := &runner{
+		Config: cfg, helpers: helper.Leader{Store: cfg.Store, Now: cfg.Now}, adopted: make(chan struct{}),
+		backups: term.NewTurns(concurrentMax), restores: term.NewTurns(concurrentMax), moves: term.NewTurns(concurrentMax),
+	}
+	var tidying sync.WaitGroup
+	defer tidying.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	tasks.Go(func() { r.tidy(ctx) })
-	begun := map[string]bool{}
-	for v := cfg.Store.View(); ; {
-		open := map[string]bool{}
-		begin := func(key string, record *api.VolumeRecord, run func(context.Context, *api.VolumeRecord)) {
-			if open[key] = true; !begun[key] {
-				tasks.Go(func() { run(ctx, record) })
-			}
-		}
-		for record := range v.BusyVolumes() {
-			if b := record.BackingUp(); b != nil {
-				begin(string(b.ID), record, r.runBackup)
-			}
-			if record.RestoringFiles() {
-				begin(record.Restore.Into.Directory, record, r.runRestore)
-			}
-			if record.Moving() && !record.Move.Switch {
-				begin(record.Move.Into.Directory, record, r.runMove)
-			}
-		}
-		begun = open
-		var err error
-		if v, err = cfg.Store.Next(ctx, v.Index()); ctx.Err() != nil {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
+	tidying.Go(func() { r.tidy(ctx) })
+	term.Each(ctx, cfg.Store, term.Work[string, job]{
+		Wanted: r.jobs, Do: func(ctx context.Context, j job) error { return j.run(ctx, j.record) },
+		Failed: "work on volumes not recorded", Log: cfg.Log,
+	})
+	return nil
 }
 
-// inTurn calls do when fewer than concurrentMax others with the same turns are in progress.
-func inTurn(ctx context.Context, turns chan struct{}, do func() error) error {
-	select {
-	case turns <- struct{}{}:
-		defer func() { <-turns }()
-		return do()
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+// job is a backup, a restore or a move.
+type job struct {
+	record *api.VolumeRecord
+	run    func(context.Context, *api.VolumeRecord) error
 }
 
-// again is the wait before something is tried again.
-const again = time.Second
-
-// sleep waits, and returns an error if ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
+// jobs returns what the state asks for, by the backup or the directory that each fills.
+func (r *runner) jobs(v *state.View) map[string]job {
+	all := map[string]job{}
+	for record := range v.BusyVolumes() {
+		if b := record.BackingUp(); b != nil {
+			all[string(b.ID)] = job{record, r.runBackup}
+		}
+		if record.RestoringFiles() && v.Loads(record) {
+			all[record.Restore.Into.Directory] = job{record, r.runRestore}
+		}
+		if record.Moving() && !record.Move.Switch {
+			all[record.Move.Into.Directory] = job{record, r.runMove}
+		}
 	}
-}
-
-// propose proposes a command. The error may be its refusal.
-func (r *runner) propose(ctx context.Context, cmd state.Command) error {
-	res, err := r.Store.Propose(ctx, state.Entry{At: r.Now(), Actor: "rack", Command: cmd})
-	if err == nil && res.Err != nil {
-		return res.Err
-	}
-	return err
+	return all
 }
 
 // end records the end of a job. A refusal means that it has ended already, for example with its app.
-func (r *runner) end(ctx context.Context, cmd state.Command) {
-	for ctx.Err() == nil {
-		if _, err := r.Store.Propose(ctx, state.Entry{At: r.Now(), Actor: "rack", Command: cmd}); err == nil {
-			return
-		}
-		_ = sleep(ctx, again) // the loop looks at ctx
-	}
+func (r *runner) end(ctx context.Context, cmd state.Command) error {
+	return term.Unrefused(term.Do(ctx, r.Store, r.Now, cmd))
 }
 
 // failure returns the text for the state that says why a job failed; "" if it did not.
@@ -152,67 +111,40 @@ func failure(err error) string {
 }
 
 // errLeader is why a job fails that another leader has begun. Nobody knows how far it has come.
-var errLeader = errors.New("the leader of the rack changed meanwhile")
+var errLeader = api.Errorf(api.CodeUnavailable, api.LeaderChanged).Because(api.ReasonInterrupted)
 
-// await waits until a state is as wanted.
-func (r *runner) await(ctx context.Context, wanted func(*state.View) bool) (err error) {
-	for v := r.Store.View(); !wanted(v); {
-		if v, err = r.Store.Next(ctx, v.Index()); err != nil {
-			return errors.Join(context.Cause(ctx), err)
+// reason returns that of a failure, as far as the state keeps it.
+func (r *runner) reason(err error) api.Reason {
+	if errors.Is(err, errLeader) {
+		return r.Store.View().Stated(api.ReasonInterrupted)
+	}
+	return ""
+}
+
+// on calls work with a context that ends when one of some nodes is away.
+func (r *runner) on(ctx context.Context, nodes []api.NodeID, work func(context.Context) error) error {
+	return term.While(ctx, r.Store, func(v *state.View) error {
+		for _, id := range nodes {
+			if n, ok := v.Node(id); !ok || n.Status == api.NodeDown {
+				return api.Errorf(api.CodeUnavailable, "node %s is down", v.NodeName(id))
+			}
 		}
-	}
-	return nil
+		return nil
+	}, work)
 }
-
-// while calls do with a context that ends when a job is not open any more, or one of its nodes is away. The streams to
-// a node without power would wait much longer.
-func (r *runner) while(
-	ctx context.Context, record *api.VolumeRecord, open func(*api.VolumeRecord) bool, nodes []api.NodeID,
-	do func(context.Context) error,
-) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
-	defer cancel(nil)
-	watcher.Go(func() {
-		_ = r.await(ctx, func(v *state.View) bool { // it fails when do has ended
-			if now, ok := v.Volume(record.App, record.ID); !ok || !open(now) {
-				cancel(errors.New("it was ended"))
-			}
-			for _, id := range nodes {
-				if n, ok := v.Node(id); !ok || n.Status == api.NodeDown {
-					cancel(api.Errorf(api.CodeUnavailable, "node %s is down", v.NodeName(id)))
-				}
-			}
-			return ctx.Err() != nil
-		})
-	})
-	err := do(ctx)
-	if err != nil && ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
-}
-
-// connectMax is how long a job waits for the session of a node, which a new leader does not have at once.
-const connectMax = 40 * time.Second
 
 // connect asks the agent of a node for a job. The stream ends with ctx, or when end is called.
 func (r *runner) connect(
 	ctx context.Context, node api.NodeID, job filetree.Request,
 ) (conn *filetree.Conn, end func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
-	for began := r.Now(); ; {
-		stream, err := r.Agents.OpenStream(ctx, node, &pb.Open{Kind: filetree.StreamKind, Query: pb.Marshal(job)})
-		if err == nil {
-			conn := filetree.NewConn(agentStream{stream, r.Store.View().NodeName(node)})
-			return conn, func() { cancel(); conn.Close() }, nil
-		}
-		if r.Now().Sub(began) > connectMax || sleep(ctx, again) != nil {
-			cancel()
-			return nil, nil, err
-		}
+	stream, err := r.Agents.OpenStream(ctx, node, &pb.Open{Kind: filetree.StreamKind, Query: pb.Marshal(job)})
+	if err != nil {
+		cancel()
+		return nil, nil, err
 	}
+	conn = filetree.NewConn(agentStream{stream, r.Store.View().NodeName(node)})
+	return conn, func() { cancel(); conn.Close() }, nil
 }
 
 // agentStream names the node in what goes wrong there.
@@ -236,7 +168,7 @@ func (s agentStream) Recv() (*pb.Frame, error) {
 		return nil, fmt.Errorf("node %s: %v", s.node, pb.FromError(err))
 	}
 	if failed := f.GetFailure(); failed != nil {
-		if strings.Contains(failed.Message, fmt.Sprintf("kind %q", filetree.StreamKind)) {
+		if api.HasReason(failed.Err(), api.ReasonTooOld) {
 			failed.Message = "its agent is too old for this; upgrade slipway there"
 		}
 		failed.Message = fmt.Sprintf("node %s: %s", s.node, failed.Message)
@@ -262,32 +194,14 @@ func imageOf(v *state.View, record *api.VolumeRecord) api.Image {
 	return api.Image{}
 }
 
-// pauseMax is how long a job waits for what must end before a service is stopped.
-const pauseMax = 10 * time.Minute
-
-// pause proposes the command that stops the copies on a record, and waits until they have ended. For as long as that
-// must wait, it calls meanwhile.
+// pause stops the copies on a record as helper.Leader.Pause does, and waits until they have ended.
 func (r *runner) pause(ctx context.Context, record *api.VolumeRecord, cmd state.Command, meanwhile func() error) error {
-	for began, wait := r.Now(), again; ; wait = min(2*wait, 8*again) {
-		err := r.propose(ctx, cmd)
-		if err == nil {
-			break
-		}
-		if api.CodeOf(err) != api.CodeUnavailable {
-			return err
-		}
-		if r.Now().Sub(began) > pauseMax {
-			return fmt.Errorf("it could not be stopped for %s: %w", pauseMax, err)
-		}
-		if err := sleep(ctx, wait); err != nil {
-			return err
-		}
-		if err := meanwhile(); err != nil {
-			return err
-		}
+	if err := r.helpers.Pause(ctx, record, cmd, meanwhile); err != nil {
+		return err
 	}
-	return r.await(ctx, func(v *state.View) bool {
+	_, err := term.Await(ctx, r.Store, func(v *state.View) bool {
 		now, ok := v.Volume(record.App, record.ID)
 		return ok && now.Paused() != "" && len(v.UsersOf(now)) == 0
 	})
+	return err
 }

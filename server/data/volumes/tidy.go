@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 const (
@@ -37,7 +38,7 @@ func (r *runner) tidy(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			r.Log.Warn("backups of volumes not tidied", "err", err)
 		}
-		if sleep(ctx, tidyEvery) != nil {
+		if !term.Sleep(ctx, tidyEvery) {
 			return
 		}
 	}
@@ -70,7 +71,7 @@ func (r *runner) adopt(ctx context.Context, names map[api.VolumeID][]string) (er
 		}
 		slices.SortFunc(newer, func(a, b api.VolumeBackup) int { return a.Created.Compare(b.Created) })
 		for _, b := range newer {
-			refusal := r.propose(ctx, state.EndVolumeBackup{App: record.App, Volume: record.ID, Backup: b})
+			refusal := term.Try(ctx, r.Store, r.Now, state.EndVolumeBackup{App: record.App, Volume: record.ID, Backup: b})
 			if api.CodeOf(refusal) != api.CodeConflict { // another one has begun
 				err = cmp.Or(err, refusal)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/server/steps/backups"
+	"slipway/server/term"
 )
 
 const (
@@ -124,17 +125,13 @@ func (c catalog) baseDue(history string, nextTurn func(after time.Time) time.Tim
 	return nextTurn(last.base.ended)
 }
 
-// inTurn runs a task when one of some places is free.
-func inTurn(ctx context.Context, places chan struct{}, task func(context.Context) error) error {
-	select {
-	case places <- struct{}{}:
-		defer func() { <-places }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	ctx, cancel := context.WithTimeout(ctx, taskMax)
-	defer cancel()
-	return task(ctx)
+// inTurn runs a task when a turn is free, for at most taskMax.
+func inTurn(ctx context.Context, turns term.Turns, task func(context.Context) error) error {
+	return turns.Take(ctx, func() error {
+		ctx, cancel := context.WithTimeout(ctx, taskMax)
+		defer cancel()
+		return task(ctx)
+	})
 }
 
 // createBase makes a base backup. It ends with the stream, and that does not count as its failure.
@@ -197,7 +194,7 @@ func (c *chores) prove(ctx context.Context, r reach) error {
 func (c *chores) onRequest(ctx context.Context) (said api.BaseBackup, err error) {
 	defer c.note(ctx, "")
 	for waited := time.Duration(0); c.live() == nil && waited < catchUpMax; waited += passEvery {
-		sleep(ctx, passEvery) // the database may have just started
+		term.Sleep(ctx, passEvery) // the database may have just started
 	}
 	s := c.live()
 	if s == nil {

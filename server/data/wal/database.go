@@ -16,6 +16,7 @@ import (
 
 	"slipway/api"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
 
 // database is the process of a Postgres server.
@@ -149,7 +150,7 @@ func dropSlot(ctx context.Context, q query, condition string) error {
 			_, err = q("SELECT pg_drop_replication_slot(slot_name)"+mine+condition, slot)
 			return err
 		}
-		sleep(ctx, 50*time.Millisecond) // the next query fails if ctx has ended
+		term.Sleep(ctx, 50*time.Millisecond) // the next query fails if ctx has ended
 	}
 }
 
@@ -188,11 +189,4 @@ func askHorizon(ctx context.Context, db database, sql string, args ...string) (h
 		return errors.Join(bad, err)
 	})
 	return h, err
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 const (
@@ -157,7 +158,7 @@ func (k *keeper) mark(ctx context.Context, d *api.Deployment) error {
 	if err != nil {
 		return err
 	}
-	return k.propose(ctx, state.MarkArchive{App: d.App, Volume: k.id, Mark: api.Mark{
+	return term.Try(ctx, k.cfg.Store, k.cfg.Now, state.MarkArchive{App: d.App, Volume: k.id, Mark: api.Mark{
 		Release: d.Release, Deployment: d.ID, At: h.through,
 		Position: api.Position{History: s.history, Timeline: s.timeline, LSN: uint64(h.at)},
 	}})

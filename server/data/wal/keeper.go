@@ -12,6 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // wish is what the state asks of the archive of a database.
@@ -51,7 +52,6 @@ type keeper struct {
 	key     api.ServiceKey
 	archive archive
 	log     *slog.Logger
-	stop    func()
 
 	wakeFollow, wakeChores, wakeMarks signal
 	// asked takes requests for a base backup, until ended is closed.
@@ -69,9 +69,9 @@ type keeper struct {
 	said api.Archive
 }
 
-func newKeeper(r *Runner, record *api.VolumeRecord, stop func()) *keeper {
+func newKeeper(r *Runner, record *api.VolumeRecord) *keeper {
 	k := &keeper{
-		Runner: r, id: record.ID, key: record.Key(), archive: archiveOf(r.cfg.Vault, record.ID), stop: stop,
+		Runner: r, id: record.ID, key: record.Key(), archive: archiveOf(r.cfg.Vault, record.ID),
 		log:        r.cfg.Log.With("app", record.App, "resource", record.Name()),
 		wakeFollow: make(signal, 1), wakeChores: make(signal, 1), wakeMarks: make(signal, 1),
 		asked: make(chan chan<- baseAnswer), ended: make(chan struct{}),
@@ -173,7 +173,7 @@ func (k *keeper) note(ctx context.Context, gap string) {
 	}
 	if k.complete(&a); gap != "" || !reflect.DeepEqual(a, old) {
 		a.Marks = nil
-		err = errors.Join(err, k.propose(ctx, state.NoteArchive{App: k.key.App, Volume: k.id, Archive: a, Gap: gap}))
+		err = errors.Join(err, term.Try(ctx, k.cfg.Store, k.cfg.Now, state.NoteArchive{App: k.key.App, Volume: k.id, Archive: a, Gap: gap}))
 	}
 	if err != nil && ctx.Err() == nil {
 		k.log.Warn("archive not recorded", "err", err)

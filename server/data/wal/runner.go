@@ -10,15 +10,8 @@ import (
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
 
 // Secrets opens the secrets in the state.
 type Secrets interface {
@@ -32,7 +25,7 @@ type Trial func(
 
 // Config configures a Runner.
 type Config struct {
-	Store   Store
+	Store   term.Store
 	Agents  helper.Agents
 	Secrets Secrets
 	Vault   Vault
@@ -45,8 +38,8 @@ type Config struct {
 // Runner keeps the archives, and reads them.
 type Runner struct {
 	cfg Config
-	// A place in these is needed to make a base backup, and to prove one.
-	copying, proving chan struct{}
+	// A turn of these is needed to make a base backup, and to prove one.
+	copying, proving term.Turns
 
 	mu      sync.Mutex
 	keepers map[api.VolumeID]*keeper
@@ -59,7 +52,7 @@ const concurrentMax = 2
 // New returns a Runner.
 func New(cfg Config) *Runner {
 	return &Runner{
-		cfg: cfg, copying: make(chan struct{}, concurrentMax), proving: make(chan struct{}, concurrentMax),
+		cfg: cfg, copying: term.NewTurns(concurrentMax), proving: term.NewTurns(concurrentMax),
 		keepers: map[api.VolumeID]*keeper{}, readers: map[api.VolumeID]int{},
 	}
 }
@@ -69,58 +62,59 @@ const passEvery = 100 * time.Millisecond
 
 // Run keeps the archive of each Postgres database, until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
-	defer func() {
-		cancel()
-		tasks.Wait()
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		clear(r.keepers)
-	}()
+	defer tasks.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	orphans := newSweeper(r)
 	tasks.Go(func() { orphans.run(ctx) })
-	for v := r.cfg.Store.View(); ; {
-		r.pass(ctx, v, &tasks)
-		orphans.look(v)
-		sleep(ctx, passEvery)
-		var err error
-		if v, err = r.cfg.Store.Next(ctx, v.Index()); ctx.Err() != nil {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
+	term.Each(ctx, r.cfg.Store, term.Work[api.VolumeID, *api.VolumeRecord]{
+		Wanted: func(v *state.View) map[api.VolumeID]*api.VolumeRecord {
+			orphans.look(v)
+			return r.databases(v)
+		},
+		Rest: passEvery, Do: r.keep,
+	})
+	return nil
 }
 
-// pass gives each database a keeper, and tells it what has changed.
-func (r *Runner) pass(ctx context.Context, v *state.View, tasks *sync.WaitGroup) {
+// databases returns those that need a keeper, and tells the keepers what has changed.
+func (r *Runner) databases(v *state.View) map[api.VolumeID]*api.VolumeRecord {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	known := map[api.VolumeID]bool{}
+	all := map[api.VolumeID]*api.VolumeRecord{}
 	for record := range v.AllVolumes() {
 		if !isPostgres(record) {
 			continue
 		}
-		known[record.ID] = true
+		all[record.ID] = record
 		if k, ok := r.keepers[record.ID]; ok {
 			k.see(v, record)
-			continue
-		}
-		ctx, stop := context.WithCancel(ctx)
-		k := newKeeper(r, record, stop)
-		k.see(v, record)
-		r.keepers[record.ID] = k
-		tasks.Go(func() { k.follow(ctx) })
-		tasks.Go(func() { k.runChores(ctx) })
-		tasks.Go(func() { k.runMarks(ctx) })
-	}
-	for id, k := range r.keepers {
-		if !known[id] {
-			k.stop()
-			delete(r.keepers, id)
 		}
 	}
+	return all
+}
+
+// keep is the keeper of a database, until ctx ends.
+func (r *Runner) keep(ctx context.Context, record *api.VolumeRecord) error {
+	k := newKeeper(r, record)
+	r.mu.Lock()
+	v := r.cfg.Store.View()
+	if now, ok := v.Volume(record.App, record.ID); ok {
+		record = now
+	}
+	k.see(v, record)
+	r.keepers[record.ID] = k
+	r.mu.Unlock()
+	var loops sync.WaitGroup
+	loops.Go(func() { k.follow(ctx) })
+	loops.Go(func() { k.runChores(ctx) })
+	loops.Go(func() { k.runMarks(ctx) })
+	loops.Wait()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.keepers, record.ID)
+	return nil
 }
 
 func isPostgres(r *api.VolumeRecord) bool { return r.Resource == "postgres" || r.Resource == "postgis" }
@@ -149,15 +143,6 @@ func (r *Runner) isRead(id api.VolumeID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.readers[id] > 0
-}
-
-// propose proposes a command, and returns an error if it is refused too.
-func (r *Runner) propose(ctx context.Context, cmd state.Command) error {
-	res, err := r.cfg.Store.Propose(ctx, state.Entry{At: r.cfg.Now(), Actor: "rack", Command: cmd})
-	if err == nil && res.Err != nil {
-		return res.Err
-	}
-	return err
 }
 
 // open returns a process of a resource as a target, with the flags that its server has.

@@ -7,11 +7,12 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // viewed is a store that only has a view.
 type viewed struct {
-	Store
+	term.Store
 	*state.State
 }
 

@@ -11,6 +11,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps/certificates"
+	"slipway/server/term"
 )
 
 // challengeDNS proves a name by a TXT record. It is the only way for a wildcard.
@@ -92,7 +93,7 @@ func (s *zoneSolver) wait(ctx context.Context, q acme.Challenge) error {
 			s.late = true
 			return &lateRecord{missing}
 		}
-		sleep(ctx, zoneEvery)
+		term.Sleep(ctx, zoneEvery)
 	}
 }
 

@@ -11,15 +11,8 @@ import (
 	"slipway/server/edge/domains"
 	"slipway/server/steps"
 	"slipway/server/steps/certificates"
+	"slipway/server/term"
 )
-
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
 
 // Secrets opens and seals the secrets in the state.
 type Secrets interface {
@@ -42,7 +35,7 @@ type Zones interface {
 
 // Config configures Run.
 type Config struct {
-	Store    Store
+	Store    term.Store
 	Secrets  Secrets
 	Resolver domains.Resolver
 	// Dial connects to an address that a domain leads to.
@@ -64,8 +57,6 @@ const (
 	defaultPause = time.Second
 	// waitMax is the longest wait for a time, because the clock may be changed.
 	waitMax = time.Minute
-	// putAgain is the wait before a result is recorded again after an error.
-	putAgain = time.Second
 )
 
 // runner is the loop of one leader.
@@ -102,7 +93,7 @@ func Run(ctx context.Context, cfg Config) error {
 		if err := r.step(ctx); err != nil {
 			return err
 		}
-		sleep(ctx, r.pause)
+		term.Sleep(ctx, r.pause)
 	}
 	return nil
 }
@@ -155,23 +146,9 @@ func (r *runner) removeChallenges(ctx context.Context) {
 	}
 }
 
-// put changes the state. It returns when the change is applied or ctx ends.
+// put changes the state. It returns when the change is applied or refused, or ctx ends.
 func (r *runner) put(ctx context.Context, cmd state.Command) {
-	for ctx.Err() == nil {
-		res, err := r.Store.Propose(ctx, state.Entry{At: r.Now(), Actor: "rack", Command: cmd})
-		if err == nil && res.Err != nil {
-			r.Log.Warn("change of a certificate refused", "command", cmd.Type(), "err", res.Err)
-		}
-		if err == nil {
-			return
-		}
-		sleep(ctx, putAgain)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+	if err := term.Do(ctx, r.Store, r.Now, cmd); term.Refused(err) {
+		r.Log.Warn("change of a certificate refused", "command", cmd.Type(), "err", err)
 	}
 }

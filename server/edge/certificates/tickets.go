@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 const (
@@ -24,12 +25,6 @@ const (
 	ticketBlockType = "SESSION TICKET KEY"
 )
 
-// TicketStore is the replicated state.
-type TicketStore interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-}
-
 // TicketSecrets opens and seals the keys in the state.
 type TicketSecrets interface {
 	TicketKeys(r *state.TicketKeys) (string, error)
@@ -38,7 +33,7 @@ type TicketSecrets interface {
 
 // TicketConfig configures RotateTickets.
 type TicketConfig struct {
-	Store   TicketStore
+	Store   term.Proposer
 	Secrets TicketSecrets
 	Now     func() time.Time
 	Log     *slog.Logger
@@ -63,10 +58,7 @@ func RotateTickets(ctx context.Context, cfg TicketConfig) error {
 			}
 			wait = min(left, ticketsEvery)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		term.Sleep(ctx, wait)
 	}
 	return nil
 }
@@ -81,10 +73,7 @@ func (c TicketConfig) rotate(ctx context.Context, old *state.TicketKeys) error {
 	if err := c.Secrets.SealTicketKeys(&keys, nextTicketKeys(text)); err != nil {
 		return err
 	}
-	res, err := c.Store.Propose(ctx, state.Entry{At: c.Now(), Actor: "rack", Command: state.PutTicketKeys{Keys: keys}})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+	err = term.Try(ctx, c.Store, c.Now, state.PutTicketKeys{Keys: keys})
 	if err != nil {
 		return fmt.Errorf("store the keys: %w", err)
 	}

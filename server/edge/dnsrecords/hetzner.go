@@ -8,9 +8,14 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"time"
 
 	"slipway/server/steps/edge"
+	"slipway/server/term"
 )
+
+// actionEvery is how often the rack asks whether an action has ended.
+const actionEvery = 500 * time.Millisecond
 
 // hetzner has a set of records for each name and type, which actions change.
 type hetzner struct {
@@ -83,7 +88,7 @@ func (h *hetzner) act(ctx context.Context, r edge.Record, action string, set het
 	}
 	for first := true; err == nil && a.Action.Status == "running"; first = false {
 		if !first {
-			sleep(ctx, pause)
+			term.Sleep(ctx, actionEvery)
 		}
 		a, err = get[hetznerAction](ctx, h.account, fmt.Sprint("/actions/", a.Action.ID))
 	}

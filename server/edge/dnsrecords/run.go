@@ -16,31 +16,24 @@ import (
 	"slipway/server/steps"
 	"slipway/server/steps/certificates"
 	"slipway/server/steps/edge"
+	"slipway/server/term"
 )
 
 const (
-	// pause is the rest between two looks at the state.
-	pause = 500 * time.Millisecond
+	// rest is the time between two looks at the state.
+	rest = 500 * time.Millisecond
 	// compareEvery is how often the records are compared with the routers although these have not changed.
 	compareEvery = 5 * time.Minute
-	// After a failure, the wait doubles from retryFirst to retryMax.
-	retryFirst, retryMax = 2 * time.Second, time.Minute
 	// syncMax and roundsMax limit the work on one name. A provider may list a change only after a while.
 	syncMax   = time.Minute
 	roundsMax = 8
 )
 
-// Store is the replicated state.
-type Store interface {
-	Propose(ctx context.Context, e state.Entry) (state.Result, error)
-	View() *state.View
-	// Next returns a view whose index is above after, as soon as there is one.
-	Next(ctx context.Context, after uint64) (*state.View, error)
-}
+var again = term.Backoff{Min: 2 * time.Second, Max: time.Minute}
 
 // Config configures Run.
 type Config struct {
-	Store Store
+	Store term.Store
 	// Open returns the records of a name at a provider.
 	Open func(ctx context.Context, p *state.DNSProvider, name string) (Set, error)
 	Now  func() time.Time
@@ -51,7 +44,8 @@ type Config struct {
 type synced struct {
 	basis string    // what the last attempt depended on
 	due   time.Time // of the next, if that stays the same
-	retry time.Duration
+	// failures counts the attempts in a row that have failed.
+	failures int
 }
 
 // Run keeps the records until ctx ends.
@@ -62,7 +56,7 @@ func Run(ctx context.Context, cfg Config) error {
 		for name := range v.DNSNames() {
 			s := known[name.Name]
 			if now := basis(v, name); now != s.basis || !cfg.Now().Before(s.due) {
-				s = cfg.attempt(ctx, name, synced{basis: now, retry: s.retry})
+				s = cfg.attempt(ctx, name, synced{basis: now, failures: s.failures})
 			}
 			next[name.Name] = s
 		}
@@ -71,7 +65,7 @@ func Run(ctx context.Context, cfg Config) error {
 				return err
 			}
 		}
-		sleep(ctx, pause)
+		term.Sleep(ctx, rest)
 	}
 	return nil
 }
@@ -93,14 +87,14 @@ func (cfg Config) attempt(ctx context.Context, name *api.DNSName, s synced) sync
 		return s
 	}
 	if err == nil {
-		s.retry, s.due = 0, cfg.Now().Add(compareEvery)
+		s.failures, s.due = 0, cfg.Now().Add(compareEvery)
 		for _, r := range now.Records {
 			s.due = steps.Sooner(s.due, r.Until)
 		}
 		return s
 	}
-	s.retry = min(max(2*s.retry, retryFirst), retryMax)
-	s.due = cfg.Now().Add(s.retry)
+	s.failures++
+	s.due = cfg.Now().Add(again.After(s.failures))
 	if errors.Is(err, errNotStored) {
 		cfg.Log.Debug("records not noted", "name", name.Name, "err", err)
 		return s
@@ -130,7 +124,7 @@ func (cfg Config) sync(ctx context.Context, host string) error {
 			err = errors.New("it accepts the changes, but does not list them")
 			break
 		}
-		sleep(ctx, time.Duration(max(0, round-2))*pause) // two rounds add and remove; after those, the provider is late
+		term.Sleep(ctx, time.Duration(max(0, round-2))*rest) // two rounds add and remove; after those, the provider is late
 		done, err = cfg.round(ctx, set, host)
 	}
 	if err != nil {
@@ -178,20 +172,9 @@ func (cfg Config) note(ctx context.Context, name *api.DNSName, records api.NameR
 	if reflect.DeepEqual(name.NameRecords, records) {
 		return nil
 	}
-	res, err := cfg.Store.Propose(ctx,
-		state.Entry{At: cfg.Now(), Actor: "rack", Command: state.NoteRecords{Name: name.Name, Records: records}})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+	err := term.Try(ctx, cfg.Store, cfg.Now, state.NoteRecords{Name: name.Name, Records: records})
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotStored, err)
 	}
 	return nil
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

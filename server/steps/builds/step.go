@@ -28,6 +28,8 @@ func Step(v *state.View, _ state.Changes, in steps.Input) (cmds []state.Command,
 			cmds = append(cmds, state.EndBuild{Build: b.ID, Failure: "the process that built it is gone"})
 		case p.Live() || p.Observed.State == api.StateExited && p.Observed.ExitCode == 0:
 			// Still building, or waiting for the control service to make the release.
+		case p.Desired != api.DesiredRun && p.Observed.State != api.StateLost:
+			cmds = append(cmds, v.CancelBuild(b.ID, failureOf(p)))
 		default:
 			cmds = append(cmds, state.EndBuild{Build: b.ID, Failure: failureOf(p)})
 		}

@@ -148,7 +148,7 @@ func (p *pass) reload(r *api.GitRun, a *api.App) {
 		case b.Status == api.BackupRunning, volume.Restoring():
 		case !b.Status.Kept():
 			p.abandon(r, a, fmt.Sprintf("the masked data of %s were not backed up: %s", volume.Name(), b.Message))
-		case restore.Backup != b.ID || restore.Message == state.RestoreInterrupted:
+		case restore.Backup != b.ID || state.Interrupted(restore):
 			p.do(state.BeginRestore{Key: volume.Key(), Backup: b.ID, Suffix: p.IDs.Suffix()})
 		case restore.Status != api.RestoreDone:
 			p.abandon(r, a, fmt.Sprintf("the masked data of %s were not restored: %s", volume.Name(), restore.Message))
@@ -186,7 +186,7 @@ func (p *pass) fill(r *api.GitRun, a *api.App, services []api.ServiceSpec) {
 		switch {
 		case restore == nil && last < 0:
 			continue
-		case restore == nil || last >= 0 && restore.Message == state.RestoreInterrupted:
+		case restore == nil || last >= 0 && state.Interrupted(restore):
 			p.do(state.FillPreview{Key: k, Backup: backups[last].ID, Suffix: p.IDs.Suffix()})
 			return
 		case restore.Status == api.RestoreFailed:

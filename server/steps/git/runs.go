@@ -91,7 +91,7 @@ func (p *pass) cancel(b *api.Build) {
 	const why = "cancelled by the rack: its commit is not wanted any more"
 	p.Busy = true
 	if q, ok := p.v.Process(b.Process); !ok || !q.Live() {
-		p.do(state.EndBuild{Build: b.ID, Failure: why})
+		p.do(p.v.CancelBuild(b.ID, why))
 	} else if q.Desired == api.DesiredRun { // the build ends with it
 		p.do(state.StopProcess{Process: q.ID, Reason: why})
 	}

@@ -76,6 +76,7 @@ type Act struct {
 // step is the state of one decision.
 type step struct {
 	Input
+	v     *state.View
 	cloud *state.Cloud
 	wants []want
 	acts  []Act
@@ -88,7 +89,7 @@ func Step(v *state.View, in Input) []Act {
 	if !ok {
 		return nil
 	}
-	s := &step{Input: in, cloud: c, wants: wanted(v)}
+	s := &step{Input: in, v: v, cloud: c, wants: wanted(v)}
 	for i := range c.Resources {
 		s.advance(&c.Resources[i])
 	}
@@ -246,7 +247,7 @@ func (s *step) advance(r *state.ManagedResource) {
 	case r.Phase == managed.Creating && t.Usable && t.Address != "" && r.Accepted:
 		s.finish(r, t, settled)
 	case r.Phase == managed.Ready:
-		s.note(r, t.State, cmp.Or(drift(r, t), s.stuck(r, t), stopped(r, t), t.Remark))
+		s.ready(r, t)
 	default: // whatever was the reply, AWS has it
 		s.note(r, t.State, "")
 	}
@@ -327,10 +328,23 @@ func (s *step) wishes(r *state.ManagedResource) (options map[string]string) {
 	return options
 }
 
+// ready records what is wrong with a resource that serves, or should.
+func (s *step) ready(r *state.ManagedResource, t Thing) {
+	differs := cmp.Or(drift(r, t), s.stuck(r, t))
+	if halted := stopped(r, t); differs == "" && halted != "" {
+		s.note(r, t.State, halted)
+		return
+	}
+	s.noteWith(r, t.State, cmp.Or(differs, t.Remark), s.v.Stated(api.ReasonDiffers))
+}
+
 // note records what AWS says, if that is new.
-func (s *step) note(r *state.ManagedResource, word, problem string) {
+func (s *step) note(r *state.ManagedResource, word, problem string) { s.noteWith(r, word, problem, "") }
+
+func (s *step) noteWith(r *state.ManagedResource, word, problem string, reason api.Reason) {
 	if r.State != word || r.Problem != problem {
-		s.acts = append(s.acts, Act{ID: r.ID, Command: state.NoteResource{ID: r.ID, State: word, Problem: problem}})
+		s.acts = append(s.acts,
+			Act{ID: r.ID, Command: state.NoteResource{ID: r.ID, State: word, Problem: problem, Reason: reason}})
 	}
 }
 

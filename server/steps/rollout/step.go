@@ -121,7 +121,7 @@ func (p *pass) step() {
 
 // forward moves the app towards the deployment's release, or starts to roll back.
 func (p *pass) forward(d api.Deployment) {
-	if p.awaitRehearsal(d) || p.awaitBackups(d) || !d.Cancel && p.awaken(d.Release) {
+	if p.awaitData(d) || p.awaitRehearsal(d) || p.awaitBackups(d) || !d.Cancel && p.awaken(d.Release) {
 		return
 	}
 	failure := cmp.Or(p.watchCanaries(&d), p.failure(&d))
@@ -178,7 +178,7 @@ func (p *pass) progress(d api.Deployment) {
 func (p *pass) startRollback(d api.Deployment, cause string, f *api.Failure) {
 	p.cmds = nil // they would move it forward
 	d.Status, d.Cause, d.Failure, d.Progress = api.DeployRollingBack, cause, f, p.in.Now
-	d.BackingUp = false
+	d.BackingUp, d.Waiting = false, false
 	p.update(d)
 	p.heldRelease, p.canaryFrom = "", ""
 	p.stopHooks(&d)

@@ -160,7 +160,7 @@ func (p *pass) allowedMissing(svc *api.Service, release api.ReleaseID, t tally, 
 	switch {
 	case b.surge == 0:
 		return b.missing
-	case svc.Waiting == "", strings.Contains(svc.Waiting, api.TasksGiveWay):
+	case svc.Waiting == "", api.ReasonTasksGiveWay.Explains(svc.Reason, svc.Waiting):
 		return 0
 	case len(t.others) == 0 || t.ready > 0 && t.ready == t.fresh:
 		return b.missing

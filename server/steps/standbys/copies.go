@@ -28,7 +28,7 @@ func (p *pass) start() state.Command {
 	_, serves := p.v.Serving(p.r)
 	for i := range p.r.Standbys {
 		s := &p.r.Standbys[i]
-		if p.wanted == 0 || s.Joining() && !serves || p.v.InUse(p.r, s.Generation) || s.Problem == api.ProblemNewest {
+		if p.wanted == 0 || s.Joining() && !serves || p.v.InUse(p.r, s.Generation) || s.Has(api.ReasonNewestData) {
 			continue
 		}
 		if q, _ := p.v.StandbyProcess(s); q != nil && state.Crashed(q) && s.Failures > 0 && q.Release == p.release &&
@@ -36,6 +36,7 @@ func (p *pass) start() state.Command {
 			continue
 		}
 		switch why := steps.NoRoom(p.v, s.Node, p.spec, api.Amount{}); {
+		case why == "" && steps.AwaitsTasks(p.v, s.Node, p.spec):
 		case why == "":
 			return state.StartStandby{Database: p.db, Standby: s.Number, Process: p.in.IDs.Process(), Release: p.releaseFor(s)}
 		case why != s.Problem:
@@ -185,7 +186,7 @@ func (p *pass) drop() state.Command {
 	if _, serves := p.v.Serving(p.r); s == nil || !serves || !p.fresh() {
 		return nil
 	}
-	if s.Problem == api.ProblemNewest && p.knowsNewer() {
+	if s.Has(api.ReasonNewestData) && p.knowsNewer() {
 		return nil
 	}
 	reason := cmp.Or(p.unfit(s), "the database has enough copies")
@@ -213,7 +214,7 @@ func (p *pass) add() state.Command {
 // home returns the node for another standby: in the zone with the fewest copies, the one with the most free memory. It
 // is nil if no node has room.
 func (p *pass) home() (best *api.Node) {
-	free := func(n *api.Node) api.Bytes { return n.Available().Sub(p.v.Used(n.ID).Amount).Memory }
+	free := func(n *api.Node) api.Bytes { return p.v.RoomOn(n).Memory }
 	for n := range p.v.Nodes() {
 		if state.HasCopyOn(p.r, n.ID) || n.DiskAtLeast(api.DiskNearlyFull) ||
 			steps.NoRoom(p.v, n.ID, p.spec, api.Amount{}) != "" {

@@ -3,7 +3,6 @@ package standbys
 import (
 	"regexp"
 	"strconv"
-	"strings"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -54,8 +53,8 @@ func (p *pass) superseded() bool {
 func (p *pass) wasPrimary(s *api.Standby) bool {
 	q, _ := p.v.StandbyProcess(s)
 	c := p.calls[callKey{s.Process, Follow}]
-	return s.Problem == api.ProblemNewest || c != nil && c.answer.WasPrimary ||
-		q != nil && !q.Live() && q.Observed.ExitCode == api.ExitWasPrimary || strings.Contains(s.Problem, "of a primary")
+	return s.Has(api.ReasonNewestData) || c != nil && c.answer.WasPrimary ||
+		q != nil && !q.Live() && q.Observed.ExitCode == api.ExitWasPrimary || s.Has(api.ReasonWasPrimary)
 }
 
 // knowsNewer reports whether the state names a standby with newer data than the primary.
@@ -69,11 +68,13 @@ func (p *pass) recall() state.Command {
 	}
 	for i := range p.r.Standbys {
 		if s := &p.r.Standbys[i]; noted == nil && p.timelineOf(s) != 0 && !p.overtaken(p.timelineOf(s)) {
-			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: api.ProblemNewest}
+			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: api.ProblemNewest,
+				Reason: p.v.Stated(api.ReasonNewestData)}
 		}
 	}
-	if p.x.Problem != api.ProblemForgotten && p.replaced() {
-		return state.NoteStandby{Database: p.db, Problem: api.ProblemForgotten}
+	if !p.x.Has(api.ReasonRolesForgotten) && p.replaced() {
+		return state.NoteStandby{Database: p.db, Problem: api.ProblemForgotten,
+			Reason: p.v.Stated(api.ReasonRolesForgotten)}
 	}
 	return nil
 }

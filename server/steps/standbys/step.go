@@ -186,20 +186,24 @@ func (p *pass) note() state.Command {
 		return nil
 	}
 	for _, s := range p.r.Standbys {
-		if s.Problem == api.ProblemNewest {
+		if s.Has(api.ReasonNewestData) {
 			continue
 		}
+		var reason api.Reason
 		problem, at := "", p.progressOf(s.Number, p.in.Now)
 		for _, kind := range []Kind{Join, Follow} {
 			if c, ok := p.last(s.Process, kind, p.x.Revision); ok && c.answer.Problem != "" {
 				problem = c.answer.Problem
+				if c.answer.WasPrimary {
+					reason = p.v.Stated(api.ReasonWasPrimary)
+				}
 			}
 		}
 		if s.Status == api.StandbySync && !at.goalAt.IsZero() && p.in.Now.Sub(at.goalAt) > lagMax {
 			problem = "it is more than " + lagMax.String() + " behind"
 		}
 		if problem != "" && s.Problem == "" || problem == "" && s.Problem != "" && p.inStep(&s) {
-			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: problem}
+			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: problem, Reason: reason}
 		}
 	}
 	return nil

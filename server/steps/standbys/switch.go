@@ -82,8 +82,12 @@ func (p *pass) plan() state.Command {
 	}
 	reason := p.outdated(primary)
 	i := slices.IndexFunc(p.r.Standbys, func(s api.Standby) bool { return p.suits(&s) })
-	if to := p.destination(); to >= 0 && p.suits(&p.r.Standbys[to]) {
+	switch to := p.destination(); {
+	case to < 0 || !p.suits(&p.r.Standbys[to]):
+	case reason != "" || p.v.NoPause(p.r) == nil || p.v.Format() < state.FormatOperations:
 		reason, i = "it moves to node "+p.r.Move.Into.NodeName, to
+	case p.v.ClaimDue(p.r):
+		return state.ClaimData{App: p.r.App, Volume: p.r.ID}
 	}
 	if reason == "" || i < 0 || !p.over(p.x.Aborted, switchMax) {
 		return nil

@@ -53,7 +53,7 @@ func (p *pass) confirm() state.Command {
 		return nil
 	}
 	primary, _ := p.lead()
-	if primary.Held && (p.knowsNewer() || p.x.Problem == api.ProblemForgotten) { // clients would find old data
+	if primary.Held && (p.knowsNewer() || p.x.Has(api.ReasonRolesForgotten)) { // clients would find old data
 		return nil
 	}
 	for _, number := range p.sync() {

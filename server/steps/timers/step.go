@@ -79,28 +79,16 @@ func decide(v *state.View, t *state.Timer, in steps.Input) (state.RunTimer, bool
 		cmd.Due = time.Time{}
 		return cmd, true
 	}
-	running := 0
-	for p := range v.LiveOf(api.ServiceKey{App: t.App, Service: spec.Service}) {
-		if p.RunOf(t.Name) {
-			running++
-		}
-	}
-	if spec.Job != "" {
-		for j := range v.JobsOpen() {
-			if j.App == t.App && j.Timer == t.Name {
-				running++
-			}
-		}
-	}
+	running := v.RunOf(t.App, spec) != ""
 	switch late := in.Now.Sub(cmd.Due); {
 	case late > lateMax:
 		cmd.Note = fmt.Sprintf("nobody led the rack at %s, and now it is too late", cmd.Due.Format(time.RFC3339))
 	case stopped(v, a, spec):
 		cmd.Note = "the app is stopped while its database moves"
-	case running > 0 && spec.Concurrency == "forbid":
+	case running && spec.Concurrency == "forbid":
 		cmd.Note = "the run before has not ended"
 	default:
-		cmd.Replace = running > 0 && spec.Concurrency == "replace"
+		cmd.Replace = running && spec.Concurrency == "replace"
 		cmd.Processes = v.TimerProcesses(a, spec, cmd.Due, "timer "+string(t.Name), in.IDs)
 		if spec.Job != "" {
 			cmd.Job = in.IDs.Job()

@@ -87,6 +87,7 @@ invite() {
 	} | put "$data/pg_hba.conf" || exit 1
 	psql -X -qAt -v ON_ERROR_STOP=1 >/dev/null <<END || exit 1
 SET password_encryption = 'scram-sha-256';
+SELECT pg_advisory_lock(hashtext('slipway_standby')); -- two standbys may ask at once
 SELECT 'CREATE ROLE slipway_standby' WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'slipway_standby') \gexec
 ALTER ROLE slipway_standby SUPERUSER LOGIN REPLICATION PASSWORD '$(cut -d : -f 5 "$login")';
 SELECT pg_reload_conf();

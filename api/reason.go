@@ -1,0 +1,79 @@
+package api
+
+import "errors"
+
+// Reason says why something has happened, in a word that programs can compare. It stands beside a message, whose wording
+// may change with any release. A newer rack may have more reasons.
+type Reason string
+
+// The reasons of errors, and of what has failed or waits.
+const (
+	// ReasonBusy is a refusal because another operation has the same data.
+	ReasonBusy Reason = "busy"
+	// ReasonCancelled means that somebody has stopped it.
+	ReasonCancelled Reason = "cancelled"
+	// ReasonInterrupted means that the leader changed. It may succeed if it is begun again.
+	ReasonInterrupted Reason = "interrupted"
+	// ReasonNotReady means that data are in use, but their service has not become ready on them.
+	ReasonNotReady Reason = "not_ready"
+	// ReasonNoSuchObject is for a name that nothing has; see Error.Object.
+	ReasonNoSuchObject Reason = "no_such_object"
+	// ReasonKeyTaken means that another job has the key.
+	ReasonKeyTaken Reason = "key_taken"
+	// ReasonCannotRun is for a command that a container does not have, or cannot execute.
+	ReasonCannotRun Reason = "cannot_run"
+	// ReasonCannotConnect means that a node has tried to connect to an address.
+	ReasonCannotConnect Reason = "cannot_connect"
+	// ReasonTooOld means that the other side does not know this kind of session.
+	ReasonTooOld Reason = "too_old"
+	// ReasonVolumeMissing is for a volume that has had data, and is not on its node.
+	ReasonVolumeMissing Reason = "volume_missing"
+	// ReasonNoCopyLeft is for a backup that cannot be read anywhere.
+	ReasonNoCopyLeft Reason = "no_copy_left"
+	// ReasonTasksGiveWay is for copies that wait for room which tasks are about to leave.
+	ReasonTasksGiveWay Reason = "tasks_give_way"
+	// ReasonRestarts is for copies that wait for the end of the one before, or of a pause.
+	ReasonRestarts Reason = "restarts"
+	// ReasonDiffers is for a resource at AWS whose options are not those of the manifest, and ReasonAWS for any other
+	// problem there.
+	ReasonDiffers Reason = "differs"
+	ReasonAWS     Reason = "aws"
+	// Servers that were restored to a time before a switch have the roles of a database wrong. ReasonRolesForgotten is
+	// that of a primary, if a copy shows that another may have taken over. ReasonWasPrimary is that of a standby with the
+	// data of a primary, and ReasonNewestData that of the one which was the primary last.
+	ReasonRolesForgotten Reason = "roles_forgotten"
+	ReasonWasPrimary     Reason = "was_primary"
+	ReasonNewestData     Reason = "newest_data"
+)
+
+// Because gives the error a reason, and returns it.
+func (e *Error) Because(r Reason) *Error {
+	e.Reason = r
+	return e
+}
+
+// ReasonOf returns the first reason in the chain of err; "" if there is none.
+func ReasonOf(err error) Reason {
+	if e := withReason(err); e != nil {
+		return e.Reason
+	}
+	return ""
+}
+
+// ObjectOf returns the Object of the error that ReasonOf finds.
+func ObjectOf(err error) string {
+	if e := withReason(err); e != nil {
+		return e.Object
+	}
+	return ""
+}
+
+func withReason(err error) *Error {
+	for {
+		e, ok := errors.AsType[*Error](err)
+		if !ok || e.Reason != "" {
+			return e
+		}
+		err = e.Err
+	}
+}

@@ -1,0 +1,223 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) operationsCommand() *cobra.Command {
+	all := false
+	list := shell.Command{
+		Use: "operations", Short: "List, follow and cancel what the rack is doing",
+		Long: "List the deployments, backups, restores, moves, upgrades, clones, drains and jobs that have not ended: how\n" +
+			"far each is, and what it waits for. The rack ends them whether or not a command waits. It looks at the\n" +
+			"whole rack, in any directory, unless you name an app with -a.",
+		Example: "  slipway operations\n  slipway operations --all -a shop",
+		Run:     func(ctx context.Context, _ []string) error { return s.listOperations(ctx, all) },
+	}
+	c := s.NewCommand(list)
+	list.Use, list.Short, list.Example = "list", "List operations", "  slipway operations list --all"
+	sub := s.NewCommand(list)
+	for _, one := range []*cobra.Command{c, sub} {
+		one.Flags().BoolVar(&all, "all", false, "also list those that have ended within a day")
+	}
+	c.AddCommand(sub,
+		s.NewCommand(shell.Command{
+			Use: "watch ID", Short: "Follow an operation to its end", Args: shell.Between(1, 1),
+			Long:    "Follow an operation to its end. The exit code is 0 only if it has succeeded.",
+			Example: "  slipway operations watch OABCDEFGHIJ", Run: s.withOperation(s.watchOperation),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "cancel ID", Short: "Stop an operation, and undo what it has begun", Args: shell.Between(1, 1),
+			Long: "Stop an operation, and wait until the rack has undone it. A restore, move or upgrade leaves the data in use\n" +
+				"as they are. A deployment rolls back, a clone is removed, a password stays the old one, and a node takes\n" +
+				"processes again. Once new data are in use, it is too late; see: slipway volumes revert",
+			Example: "  slipway operations cancel OABCDEFGHIJ", Run: s.withOperation(s.cancelOperation),
+		}),
+	)
+	return c
+}
+
+// connectFor connects for a command that is about the app named with -a, or else about the whole rack.
+func (s CLI) connectFor(ctx context.Context) (*client.Client, api.AppName, error) {
+	if s.AppFlag != "" {
+		if err := api.CheckName("app", s.AppFlag); err != nil {
+			return nil, "", shell.Usage("%w", err)
+		}
+	}
+	rack, err := s.Connect(ctx)
+	return rack, api.AppName(s.AppFlag), err
+}
+
+func (s CLI) listOperations(ctx context.Context, all bool) error {
+	rack, app, err := s.connectFor(ctx)
+	if err != nil {
+		return err
+	}
+	ops, err := rack.Operations(ctx, app, all)
+	if err != nil {
+		return err
+	}
+	return s.Print(ops, func() error {
+		var rows [][]string
+		for i := range ops {
+			op := &ops[i]
+			note := cmp.Or(progressOf(op), op.Message)
+			if op.WaitsFor != nil {
+				note = op.WaitsFor.Text
+			}
+			rows = append(rows, []string{string(op.ID), string(op.App), shell.OneLine(op.Summary), string(op.Status),
+				s.Ago(op.Created), shell.OneLine(note)})
+		}
+		return s.Table([]string{"ID", "APP", "OPERATION", "STATUS", "BEGUN", "NOTE"}, rows)
+	})
+}
+
+// progressOf says how far an operation is: "2/4 loading the backup". It is "" after its end.
+func progressOf(op *api.Operation) string {
+	if op.Steps == 0 {
+		return op.Doing
+	}
+	return fmt.Sprintf("%d/%d %s", op.Step, op.Steps, op.Doing)
+}
+
+// withOperation returns the Run function of a command for one operation.
+func (s CLI) withOperation(
+	run func(context.Context, *client.Client, api.Operation) error,
+) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		rack, app, err := s.connectFor(ctx)
+		if err != nil {
+			return err
+		}
+		op, err := rack.Operation(ctx, app, api.OperationID(args[0]))
+		if err != nil {
+			return err
+		}
+		return run(ctx, rack, op)
+	}
+}
+
+func (s CLI) watchOperation(ctx context.Context, rack *client.Client, op api.Operation) error {
+	err := s.LongStep(fmt.Sprintf("Following %s: %s", op.ID, shell.OneLine(op.Summary)),
+		func(line *shell.Activity) (string, error) {
+			err := s.awaitOperation(ctx, rack, &op, line)
+			return shell.OneLine(op.Message), err
+		})
+	if err != nil {
+		return err
+	}
+	return s.Print(op, shell.Nothing)
+}
+
+func (s CLI) cancelOperation(ctx context.Context, rack *client.Client, op api.Operation) error {
+	err := s.LongStep("Cancelling "+string(op.ID), func(line *shell.Activity) (_ string, err error) {
+		if op, err = rack.CancelOperation(ctx, &op); err != nil {
+			return "", err
+		}
+		switch err := s.followOperation(ctx, rack, &op, line, nil); {
+		case err != nil:
+			return "", err
+		case op.Kind == api.OpPassword:
+			return op.Object + " keeps its password", nil
+		case op.Status == api.OperationDone:
+			return "", api.Errorf(api.CodeConflict, "operation %s has succeeded meanwhile", op.ID)
+		}
+		return shell.OneLine(op.Message), nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.Print(op, shell.Nothing)
+}
+
+// operationEvery is how often a command looks at an operation.
+const operationEvery = 250 * time.Millisecond
+
+// awaitOperation follows an operation to its end, and returns an error unless it has succeeded.
+func (s CLI) awaitOperation(ctx context.Context, rack *client.Client, op *api.Operation, line *shell.Activity) error {
+	if err := s.followOperation(ctx, rack, op, line, nil); err != nil {
+		return err
+	}
+	return op.Err()
+}
+
+// followOperation keeps an operation up to date and shows its progress, until it has ended or has come far enough.
+// enough may be nil.
+func (s CLI) followOperation(
+	ctx context.Context, rack *client.Client, op *api.Operation, line *shell.Activity, enough func() bool,
+) error {
+	err := s.Await(ctx, operationEvery, func() (bool, error) {
+		now, err := rack.Operation(ctx, op.App, op.ID)
+		if err != nil {
+			return false, err
+		}
+		*op = now
+		if op.WaitsFor != nil {
+			line.Waits(op.WaitsFor.Text)
+		}
+		line.Show(progressOf(op))
+		return op.Status.Ended() || enough != nil && enough(), nil
+	})
+	if code := api.CodeOf(err); ctx.Err() != nil || code == api.CodeUnavailable || code == api.CodeNotLeader {
+		line.Show("")
+		fmt.Fprintf(s.Err, "The %s continues; follow it with: slipway operations watch %s\n", op.Kind, op.ID)
+	}
+	return err
+}
+
+// awaitChange waits for the restore, upgrade or move of a record, and returns the record then. A rack before format 13
+// gives it no course, and older says when it has ended there.
+func (s CLI) awaitChange(
+	ctx context.Context, rack *client.Client, r *api.VolumeRecord, course *api.Course, line *shell.Activity,
+	older func(*api.VolumeStatus) (more bool, err error),
+) (api.VolumeStatus, error) {
+	if course == nil {
+		return s.awaitVolume(ctx, rack, r, older)
+	}
+	op := api.Operation{ID: course.ID, App: r.App, Kind: "operation", Volumes: []api.VolumeID{r.ID}}
+	return s.awaitData(ctx, rack, &op, line)
+}
+
+// awaitData is awaitOperation for one that changes one record. It returns that.
+func (s CLI) awaitData(
+	ctx context.Context, rack *client.Client, op *api.Operation, line *shell.Activity,
+) (api.VolumeStatus, error) {
+	if err := s.awaitOperation(ctx, rack, op, line); err != nil {
+		return api.VolumeStatus{}, err
+	}
+	return s.awaitVolume(ctx, rack, &api.VolumeRecord{App: op.App, ID: op.Volumes[0], Service: api.ServiceName(op.Object)},
+		func(*api.VolumeStatus) (bool, error) { return false, nil })
+}
+
+// awaitSaved waits for the backup that a restore makes first, and returns its ID. If there is none, it says why.
+func (s CLI) awaitSaved(ctx context.Context, rack *client.Client, op *api.Operation) (api.BackupID, error) {
+	if op.Backup != "" {
+		err := s.LongStep("Backing up "+cmp.Or(op.Object, string(op.App)), func(line *shell.Activity) (string, error) {
+			err := s.followOperation(ctx, rack, op, line, func() bool { return op.Step > 1 })
+			if err == nil && op.Backup == "" {
+				err = errUnsaved
+			}
+			return string(op.Backup), err
+		})
+		if err != nil && !errors.Is(err, errUnsaved) {
+			return "", err
+		}
+	}
+	if op.Message != "" && op.Err() == nil {
+		s.Say("Note: %s", shell.OneLine(op.Message))
+	}
+	return op.Backup, nil
+}
+
+// errUnsaved does not end a command: sick data are what restores are for.
+var errUnsaved = errors.New("the backup has failed")

@@ -1,0 +1,240 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"slipway/api"
+)
+
+// A restore of FormatOperations needs no client after its first command. It waits for the backup of the data that it
+// replaces, is loaded, waits for the users of the data, and comes into use.
+type (
+	// BeginOwnedRestore begins one of three restores, which a new leader begins anew. With Save, it also begins a backup
+	// with that ID of what the restore replaces; Parts is then as in BeginAppBackup. It returns the ID of the operation.
+	BeginOwnedRestore struct {
+		Database *BeginRestore     `json:",omitempty"`
+		Files    *BeginFileRestore `json:",omitempty"`
+		Whole    *BeginAppRestore  `json:",omitempty"`
+		Save     api.BackupID      `json:",omitempty"`
+		Parts    []api.BackupID    `json:",omitempty"`
+	}
+	// RetryRestore throws away what another leader has loaded into a directory. Suffix is as in GiveUpVolume.
+	RetryRestore struct {
+		App    api.AppName
+		Volume api.VolumeID
+		Into   string
+		Suffix string
+	}
+	// UseRestore puts a restore into use that is Filled, with all its parts, unless something still uses their data.
+	UseRestore struct {
+		App    api.AppName
+		Volume api.VolumeID
+	}
+)
+
+// Type names of the commands in the log.
+func (BeginOwnedRestore) Type() string { return "begin_owned_restore" }
+func (RetryRestore) Type() string      { return "retry_restore" }
+func (UseRestore) Type() string        { return "use_restore" }
+
+// restoreRetries is how many more leaders begin a restore.
+const restoreRetries = 3
+
+func (cmd BeginOwnedRestore) changeOperation(c *change) *api.Error {
+	var app api.AppName
+	var id api.OperationID
+	var err *api.Error
+	switch {
+	case cmd.Database != nil:
+		app, id, err = cmd.Database.Key.App, api.OperationOf(cmd.Database.Suffix), c.beginRestore(*cmd.Database)
+	case cmd.Files != nil:
+		app, id, err = cmd.Files.App, api.OperationOf(cmd.Files.Suffix), c.beginFileRestore(*cmd.Files)
+	case cmd.Whole != nil && len(cmd.Whole.Suffixes) > 0:
+		app, id, err = cmd.Whole.App, api.OperationOf(cmd.Whole.Suffixes[0]), c.beginAppRestore(*cmd.Whole)
+	default:
+		err = api.Errorf(api.CodeInvalid, "there is nothing to restore")
+	}
+	if err != nil {
+		return err
+	}
+	course, parts := api.Course{ID: id, Retries: restoreRetries}, c.PartsOf(app, id)
+	if cmd.Save != "" {
+		switch unsaved := c.saveFirst(cmd, parts[0]); {
+		case unsaved == nil:
+			course.Before = cmd.Save
+		case replacesPath(parts[0]):
+			return api.Errorf(unsaved.Code, "%s; nothing was restored; to go on without a backup, add --no-backup",
+				unsaved.Message)
+		default: // sick data are what restores are for
+			course.Unsaved = unsaved.Message
+		}
+	}
+	for _, part := range parts {
+		r, _ := c.volume(app, part.ID) // it exists
+		r.Restore.Course = &course
+		c.saveVolume(r)
+	}
+	c.value = string(id)
+	return nil
+}
+
+func replacesPath(r *api.VolumeRecord) bool {
+	return r.Restore.Files != nil && r.Restore.Files.Path != ""
+}
+
+// PartsOf returns the records that a restore or an upgrade fills, or has filled.
+func (v *View) PartsOf(app api.AppName, id api.OperationID) []*api.VolumeRecord {
+	return slices.DeleteFunc(v.Volumes(app),
+		func(r *api.VolumeRecord) bool { return r.Restore == nil || RestoreID(r) != id })
+}
+
+// saveFirst begins the backup of what the restore of a record replaces. If it cannot, it has changed nothing.
+func (c *change) saveFirst(cmd BeginOwnedRestore, r *api.VolumeRecord) *api.Error {
+	a, _ := c.App(r.App)
+	switch {
+	case cmd.Whole != nil:
+		if err := c.NoAppBackup(a); err != nil {
+			return err
+		}
+		return c.beginAppBackup(BeginAppBackup{App: r.App, Set: api.BackupSet{ID: cmd.Save, Before: r.Restore.Set},
+			Parts: cmd.Parts})
+	case cmd.Files != nil:
+		return c.beginVolumeBackup(BeginVolumeBackup{App: r.App, Volume: r.ID, Backup: cmd.Save, Before: r.Restore.Backup})
+	case !c.willServe(r.Key()):
+		return api.Errorf(api.CodeConflict, "%s does not run", r.Name())
+	}
+	return c.putBackup(api.Backup{
+		ID: cmd.Save, App: r.App, Resource: r.Service.Resource(), Status: api.BackupRunning, Author: c.actor, Created: c.at,
+		Type: r.Resource, Image: c.VersionIn(c.TargetRelease(a), r.Service).Image, Before: r.Restore.Backup,
+	})
+}
+
+// willServe reports whether a database is ready, or only restarts.
+func (v *View) willServe(k api.ServiceKey) bool {
+	return v.Primary(k) != nil || slices.ContainsFunc(v.RecordedVolumes(k),
+		func(r *api.VolumeRecord) bool { return v.Blocker(api.OpBackup, r) != nil })
+}
+
+// Saved returns the status of the backup that the restore of a record makes first, with its message; "" for none.
+func (v *View) Saved(r *api.VolumeRecord) (status api.BackupStatus, message string) {
+	if r.Restore.Course == nil || r.Restore.Course.Before == "" {
+		return "", ""
+	}
+	id := r.Restore.Course.Before
+	if b := r.Backup(id); b != nil {
+		return b.Status, b.Message
+	}
+	if b, ok := v.Backup(fmt.Sprintf("%s/%s", r.Key(), id)); ok {
+		return b.Status, b.Message
+	}
+	whole, err := v.AppBackup(r.App, string(id))
+	if err != nil {
+		return api.BackupFailed, "it was deleted"
+	}
+	for _, part := range whole.Members {
+		if !part.Status.Kept() {
+			message = cmp.Or(message, part.Called()+": "+part.Message)
+		}
+	}
+	return whole.Status, message
+}
+
+// Loads reports whether the leader has to load the restore or upgrade of a record now.
+func (v *View) Loads(r *api.VolumeRecord) bool {
+	if !r.Restoring() || r.Restore.Filled {
+		return false
+	}
+	status, _ := v.Saved(r)
+	return status != api.BackupRunning
+}
+
+// MayRetry reports whether RetryRestore is accepted for a record. A path may have been replaced once it has paused.
+func MayRetry(r *api.VolumeRecord) bool {
+	return ChangeOf(r) == api.OpRestore && CourseOf(r).Retries > 0 && !r.Restore.Filled && r.Paused() == ""
+}
+
+func (cmd RetryRestore) changeOperation(c *change) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	if !MayRetry(&r) || r.Restore.Into.Directory != cmd.Into {
+		return api.Errorf(api.CodeConflict, "the restore of %s cannot begin anew", r.Name())
+	}
+	c.discardLoaded(&r, "its restore begins anew")
+	into := &r.Restore.Into
+	if replacesPath(&r) {
+		into.Directory = "@" + cmd.Suffix
+	} else {
+		next := c.nextGeneration(&r, cmd.Suffix)
+		into.Number, into.Directory, into.Node, into.NodeName = next.Number, next.Directory, "", ""
+	}
+	if files := r.Restore.Files; files != nil {
+		r.Restore.Files = &api.FileRestore{App: files.App, Volume: files.Volume, Path: files.Path}
+	}
+	r.Restore.Process = ""
+	amend(&r.Restore.Course, func(course *api.Course) { course.Retries-- })
+	c.saveVolume(r)
+	c.event("restore.retried", r.App, r.Name(), api.LeaderChanged)
+	return nil
+}
+
+// NoSwitch returns what a restore that is Filled waits for: another part, or a user of the data of any part.
+func (v *View) NoSwitch(r *api.VolumeRecord) *api.Blocker {
+	parts := append(v.fellows(r), r)
+	for _, part := range parts {
+		if !part.Restore.Filled {
+			return &api.Blocker{Text: fmt.Sprintf("the data of %s are being loaded", part.Name())}
+		}
+	}
+	for _, part := range parts {
+		if b := v.Blocker(api.OpRestore, part); b != nil && v.format >= FormatOperations {
+			return b
+		}
+	}
+	return nil
+}
+
+func (cmd UseRestore) changeOperation(c *change) *api.Error {
+	r, err := c.volume(cmd.App, cmd.Volume)
+	if err != nil {
+		return err
+	}
+	if !r.Restoring() || !r.Restore.Filled {
+		return api.Errorf(api.CodeConflict, "no restore of %s waits to come into use", r.Name())
+	}
+	c.useFilled(&r)
+	return nil
+}
+
+// useFilled records that a restore has been loaded. Unless it has to wait, it comes into use with its other parts.
+func (c *change) useFilled(r *api.VolumeRecord) {
+	if r.Restore.Set == "" && c.Format() < FormatOperations {
+		c.useRestored(r)
+		return
+	}
+	r.Restore.Filled = true
+	c.saveVolume(*r)
+	if c.NoSwitch(r) != nil {
+		return
+	}
+	all := append(c.ownFellows(r), *r)
+	for _, one := range all {
+		if into := one.Restore.Into; !c.keeps(into.Node) {
+			c.failRestore(&one, fmt.Sprintf("node %s, where it was loaded, takes no processes now", into.NodeName))
+			return
+		}
+	}
+	for _, one := range all {
+		c.useRestored(&one)
+	}
+	c.forgetBackupOfClone(r)
+}
+
+// keeps reports whether a service can start on data that were loaded on a node. If it drains, they move afterwards.
+func (v *View) keeps(node api.NodeID) bool {
+	n, ok := v.Node(node)
+	return ok && (n.Eligible() || v.format >= FormatOperations && n.Status == api.NodeReady)
+}

@@ -1,0 +1,87 @@
+package control
+
+import (
+	"context"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/server/steps/operations"
+	"slipway/server/term"
+)
+
+// BeginClone creates the clone of an app. The leader fills and deploys it.
+func (s *Server) BeginClone(ctx context.Context, r *pb.CloneAppRequest) (*pb.Document, error) {
+	return document(s.beginClone(ctx, r))
+}
+
+func (s *Server) beginClone(ctx context.Context, r *pb.CloneAppRequest) (op api.Operation, err error) {
+	v, app, release, err := s.newClone(ctx, r)
+	if err != nil {
+		return op, err
+	}
+	if err := needOperations(v); err != nil {
+		return op, err
+	}
+	req := s.request(ctx, r.GetRequestId())
+	cmd := state.BeginClone{Clone: req.ids.Operation(), App: app, Release: release.ID, Data: r.GetData()}
+	if _, err := s.propose(ctx, req, "clone", cmd); err != nil {
+		return op, err
+	}
+	return s.findOperation(ctx, s.cfg.Store.View(), app.Origin, cmd.Clone)
+}
+
+// runClones takes each clone through its stages, until ctx ends.
+func (s *Server) runClones(ctx context.Context) error {
+	term.Each(ctx, s.cfg.Store, term.Work[api.OperationID, api.OperationID]{
+		Wanted: func(v *state.View) map[api.OperationID]api.OperationID {
+			open := map[api.OperationID]api.OperationID{}
+			for c := range v.Clones() {
+				if c.Ended.IsZero() {
+					open[c.ID] = c.ID
+				}
+			}
+			return open
+		},
+		Rest: workRest, Do: s.advanceClone, Failed: "clone not advanced", Log: s.cfg.Log,
+	})
+	return nil
+}
+
+// advanceClone takes the next step of a clone. One refusal may be due to a change in between; a second one ends it.
+func (s *Server) advanceClone(ctx context.Context, id api.OperationID) error {
+	err := s.stepClone(ctx, id)
+	if err != nil && !isTemporary(err) {
+		err = s.stepClone(ctx, id)
+	}
+	if err == nil || isTemporary(err) {
+		return err
+	}
+	return term.Unrefused(term.Try(ctx, s.cfg.Store, s.cfg.Now, state.EndClone{Clone: id, Failure: err.Error()}))
+}
+
+// stepClone does what a clone needs now, in the name of its author.
+func (s *Server) stepClone(ctx context.Context, id api.OperationID) error {
+	v := s.cfg.Store.View()
+	c, ok := v.Clone(id)
+	if !ok || !c.Ended.IsZero() {
+		return nil
+	}
+	ctx = pb.Received(s.cfg.As(ctx, c.Author, c.App), c.Why)
+	switch next := operations.NextOfClone(v, c, api.NewIDs(s.cfg.Rand())); {
+	case next.Fill:
+		release, kept := v.Release(c.Release)
+		if !kept {
+			return api.NotFound("release", string(c.Release), nil)
+		}
+		_, err := s.fillCopy(ctx, c.App, release, string(id))
+		return err
+	case next.Deploy != "":
+		_, err := s.Promote(ctx, &pb.ObjectRequest{App: string(c.App), Id: string(next.Deploy), RequestId: string(id)})
+		return pb.FromError(err)
+	case next.Command != nil:
+		_, err := s.propose(ctx, request{actor: c.Author, reason: c.Why}, "", next.Command)
+		return err
+	}
+	return nil
+}

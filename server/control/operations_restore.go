@@ -1,0 +1,59 @@
+package control
+
+import (
+	"context"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+)
+
+// BeginRestore begins a restore that needs no client any more.
+func (s *Server) BeginRestore(ctx context.Context, r *pb.BeginRestoreRequest) (*pb.Document, error) {
+	return document(s.beginRestore(ctx, r))
+}
+
+func (s *Server) beginRestore(ctx context.Context, r *pb.BeginRestoreRequest) (op api.Operation, err error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return op, err
+	}
+	if err := needOperations(v); err != nil {
+		return op, err
+	}
+	req := s.request(ctx, r.GetRequestId())
+	cmd, err := s.restoreCommand(ctx, v, a, r, req.ids)
+	if err != nil {
+		return op, err
+	}
+	if r.GetSave() {
+		cmd.Save = req.ids.Backup()
+		if cmd.Whole != nil {
+			cmd.Parts = backupParts(v, a, req.ids)
+		}
+	}
+	res, err := s.propose(ctx, req, "restore", cmd)
+	if err != nil {
+		return op, err
+	}
+	return s.findOperation(ctx, s.cfg.Store.View(), a.Name, api.OperationID(res.Value))
+}
+
+// restoreCommand checks a request, and returns its command without the backup.
+func (s *Server) restoreCommand(
+	ctx context.Context, v *state.View, a *api.App, r *pb.BeginRestoreRequest, ids *api.IDs,
+) (cmd state.BeginOwnedRestore, err error) {
+	switch {
+	case r.GetVolume() == "" && r.GetFrom()+r.GetPath() != "", r.GetVolume() != "" && r.GetResource() != "":
+		err = api.Errorf(api.CodeInvalid, "a restore is of a resource, or of volumes; only that has a path or another app")
+	case r.GetVolume() != "":
+		cmd.Files, err = s.fileRestore(ctx, a, &pb.RestoreVolumeRequest{
+			Volume: r.GetVolume(), Backup: r.GetBackup(), From: r.GetFrom(), Path: r.GetPath()}, ids)
+	case r.GetResource() != "":
+		cmd.Database, err = s.databaseRestore(ctx,
+			&pb.RestoreBackupRequest{App: r.GetApp(), Backup: r.GetBackup(), Resource: r.GetResource()}, ids)
+	default:
+		cmd.Whole, err = appRestore(v, a.Name, a.Name, r.GetBackup(), ids)
+	}
+	return cmd, err
+}

@@ -1,0 +1,178 @@
+package term
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"slipway/api"
+	"slipway/e2e/need"
+	"slipway/e2e/virtual"
+	"slipway/raftstore/state"
+)
+
+// store is a state with apps, for which one can wait.
+type store struct {
+	mu      sync.Mutex
+	state   *state.State
+	changed chan struct{}
+	lost    int // so many proposals get no answer
+}
+
+func newStore() *store { return &store{state: state.New(), changed: make(chan struct{})} }
+
+func (s *store) View() *state.View {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state.View()
+}
+
+func (s *store) Propose(_ context.Context, e state.Entry) (state.Result, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lost > 0 {
+		s.lost--
+		return state.Result{}, api.Errorf(api.CodeUnavailable, "no quorum")
+	}
+	defer close(s.changed)
+	s.changed = make(chan struct{})
+	return s.state.Apply(s.state.View().Index()+1, e), nil
+}
+
+func (s *store) Next(ctx context.Context, after uint64) (*state.View, error) {
+	for {
+		s.mu.Lock()
+		v, changed := s.state.View(), s.changed
+		s.mu.Unlock()
+		if v.Index() > after {
+			return v, nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func create(name api.AppName) state.Command { return state.CreateApp{App: api.App{Name: name}} }
+
+// perApp runs do for each app that is not locked, until the test ends.
+func perApp(t *testing.T, s *store, do func(context.Context, api.AppName) error) {
+	go Each(t.Context(), s, Work[api.AppName, api.AppName]{
+		Wanted: func(v *state.View) map[api.AppName]api.AppName {
+			all := map[api.AppName]api.AppName{}
+			for a := range v.Apps() {
+				if !a.Locked {
+					all[a.Name] = a.Name
+				}
+			}
+			return all
+		},
+		Do: do, Log: slog.New(slog.DiscardHandler),
+	})
+}
+
+func apply(t *testing.T, s *store, cmd state.Command) {
+	t.Helper()
+	if err := Try(t.Context(), s, time.Now, cmd); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Wait()
+}
+
+func TestEachHasOneCallForAKeyAndCancelsIt(t *testing.T) {
+	need.Race(t)
+	virtual.Test(t, func(t *testing.T) {
+		s := newStore()
+		var begun, running atomic.Int32
+		perApp(t, s, func(ctx context.Context, _ api.AppName) error {
+			begun.Add(1)
+			running.Add(1)
+			defer running.Add(-1)
+			<-ctx.Done()
+			Sleep(t.Context(), time.Second) // it cleans up
+			return ctx.Err()
+		})
+		want := func(when string, calls, now int32) {
+			t.Helper()
+			synctest.Wait()
+			if begun.Load() != calls || running.Load() != now {
+				t.Errorf("%s: %d calls, of which %d run", when, begun.Load(), running.Load())
+			}
+		}
+		apply(t, s, create("a"))
+		apply(t, s, create("b"))
+		want("with two apps", 2, 2)
+		apply(t, s, state.LockApp{App: "a", Locked: true})
+		apply(t, s, state.LockApp{App: "a"})
+		want("while the cancelled call cleans up", 2, 2)
+		time.Sleep(2 * time.Second) // virtual time
+		want("after that", 3, 2)
+		apply(t, s, state.LockApp{App: "b", Locked: true})
+		time.Sleep(2 * time.Second) // virtual time
+		want("with one app", 3, 1)
+	})
+}
+
+func TestEachBacksOffOnlyTheKeyThatFails(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s, began := newStore(), time.Now()
+		var mu sync.Mutex
+		calls := map[api.AppName][]int{}
+		perApp(t, s, func(_ context.Context, app api.AppName) error {
+			mu.Lock()
+			defer mu.Unlock()
+			calls[app] = append(calls[app], int(time.Since(began).Seconds()))
+			return map[api.AppName]error{"bad": errors.New("no")}[app]
+		})
+		apply(t, s, create("bad"))
+		apply(t, s, create("good"))
+		time.Sleep(100 * time.Second) // virtual time
+		apply(t, s, state.LockApp{App: "bad", Locked: true})
+		mu.Lock()
+		defer mu.Unlock()
+		if got := fmt.Sprint(calls); got != "map[bad:[0 1 3 7 15 31 61 91] good:[0 100]]" {
+			t.Errorf("the calls were at %s", got)
+		}
+	})
+}
+
+func TestDoEndsOnlyWithAnAnswer(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newStore()
+		s.lost = 3
+		if err := Try(t.Context(), s, time.Now, create("a")); err == nil || Refused(err) || Unrefused(err) == nil {
+			t.Errorf("without an answer: %v", err)
+		}
+		if err := Do(t.Context(), s, time.Now, create("a")); err != nil {
+			t.Error(err)
+		}
+		if err := Do(t.Context(), s, time.Now, create("a")); !Refused(err) || api.CodeOf(err) != api.CodeConflict {
+			t.Errorf("for a name that is taken: %v", err)
+		}
+	})
+}
+
+func TestWhileSaysWhatHasBroken(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s, gone := newStore(), errors.New("it is there")
+		time.AfterFunc(time.Second, func() { _ = Try(t.Context(), s, time.Now, create("a")) })
+		err := While(t.Context(), s, func(v *state.View) error {
+			_, ok := v.App("a")
+			return map[bool]error{true: gone}[ok]
+		}, func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		if !errors.Is(err, gone) {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,44 @@
+package troubles
+
+import (
+	"fmt"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps/operations"
+)
+
+// heldAfter is how long an operation must have been open before it is a trouble that it waits for somebody.
+const heldAfter = 2 * time.Minute
+
+// operations finds the restores, upgrades and moves that wait for something which may not end by itself: a one-off, a
+// timer, a hook, a task that cannot run again, or a canary that needs a decision.
+func (s *search) operations(a *api.App) {
+	told := map[api.OperationID]bool{}
+	for _, r := range s.v.Volumes(a.Name) {
+		op, ok := operations.InProgress(s.v, r)
+		if !ok || told[op.ID] || !s.lasts(op.WaitsFor) || s.Now.Sub(op.Created) < heldAfter {
+			continue
+		}
+		told[op.ID] = true
+		s.add(api.Trouble{
+			Kind: api.TroubleOperation, App: a.Name, Object: r.Name(), State: "waiting", Since: op.Created,
+			Summary: fmt.Sprintf("the %s of %s waits", op.Kind, r.Name()), Evidence: []string{op.WaitsFor.Text},
+			Next:   []string{command(a.Name, "operations")},
+			Advice: "To give it up: " + command(a.Name, "operations", "cancel", string(op.ID)),
+		})
+	}
+}
+
+// lasts reports whether the rack does nothing to end what an operation waits for.
+func (s *search) lasts(b *api.Blocker) bool {
+	switch {
+	case b == nil:
+		return false
+	case b.Kind == api.OpJob:
+		j, ok := s.v.Job(api.JobID(b.ID))
+		return !ok || j.Spec.AtMostOnce
+	}
+	return state.IsUser(b.Kind) || b.Kind == api.OpDeployment
+}
