@@ -175,7 +175,8 @@ func (a *Agent) watchVolumes(ctx context.Context) {
 		maps.Copy(found, a.measureVolumes(ctx))
 		over := []api.OversizedVolume{}
 		for _, v := range found {
-			if v.Since = (time.Time{}); v.State() != "" {
+			v.Since = time.Time{}
+			if v.State() != "" {
 				over = append(over, v)
 			}
 		}
@@ -201,7 +202,8 @@ func (a *Agent) measureVolumes(ctx context.Context) map[api.ServiceKey]api.Overs
 		v, err := a.engine.VolumeUsage(ctx, &as)
 		if err != nil {
 			a.log.Warn("volumes not measured", "process", as.Process, "err", err)
-		} else if v.Since = a.now(); v.Size >= known.Size {
+		} else if v.Size >= known.Size {
+			v.Since = a.now()
 			out[key] = v
 		}
 	}

@@ -48,7 +48,8 @@ func (a *Agent) serveCalls(ctx context.Context, stream FrameStream) error {
 // noteDNS sets the attribute that says whether processes reach DNS.
 func (a *Agent) noteDNS(blocked bool) {
 	attributes := maps.Clone(a.cfg.Node.Attributes)
-	if delete(attributes, api.AttributeDNSBlocked); blocked {
+	delete(attributes, api.AttributeDNSBlocked)
+	if blocked {
 		attributes[api.AttributeDNSBlocked] = "true"
 	}
 	a.cfg.Node.Attributes = attributes

@@ -79,7 +79,8 @@ func (l *localNames) remove(id api.ProcessID) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	old := l.processes[id]
-	if delete(l.processes, id); !old.Resolves {
+	delete(l.processes, id)
+	if !old.Resolves {
 		return nil
 	}
 	return l.save()

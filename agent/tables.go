@@ -77,7 +77,8 @@ func (c *tableCopies) Names(m *pb.Names) (map[string][]netip.AddrPort, error) {
 			_, gone := slices.BinarySearchFunc(removed, e, netip.AddrPort.Compare)
 			return gone
 		})
-		if all[n.Name] = now; len(now) == 0 {
+		all[n.Name] = now
+		if len(now) == 0 {
 			delete(all, n.Name)
 		}
 	}

@@ -2,8 +2,8 @@ package api
 
 import "errors"
 
-// Reason says why something has happened, in a word that programs can compare. It stands beside a message, whose wording
-// may change with any release. A newer rack may have more reasons.
+// Reason says why something has happened, in a word that programs can compare. It stands beside a message, whose
+// wording may change with any release. A newer rack may have more reasons.
 type Reason string
 
 // The reasons of errors, and of what has failed or waits.

@@ -453,7 +453,8 @@ func (o *ScaleOverride) Apply(s Scale) Scale {
 	if o == nil {
 		return s
 	}
-	if s = o.limit(s); o.Count != nil {
+	s = o.limit(s)
+	if o.Count != nil {
 		s.Count = *o.Count
 	}
 	if o.CPU > 0 {

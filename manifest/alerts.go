@@ -45,7 +45,8 @@ func (l *loader) alert(m *Manifest, f tree.Field) api.Alert {
 		l.Problem(n, "alert %s has more than one of query, errors and latency", name).Hint("write an alert for each")
 	case errors != nil:
 		share, _ := strconv.ParseFloat(errors.String(""), 64) // the grammar has checked it, and the latency
-		if a.Service = l.alertedService(m, name, n); share >= 100 {
+		a.Service = l.alertedService(m, name, n)
+		if share >= 100 {
 			l.Problem(errors, "alert %s can never be true: no more than all requests can fail", name).Hint("write errors: 5%")
 		}
 		a.Query = errorsQuery(a.Service, share)

@@ -66,7 +66,8 @@ func (l *loader) configs(n *tree.Node) []Config {
 			l.Problem(item, "%s has both a value and a file", item.Path).Hint("remove one of them")
 		}
 		l.needsValues(item.Get("file"))
-		if c.text = item.Child("value"); c.Template {
+		c.text = item.Child("value")
+		if c.Template {
 			c.text = tree.FileNode(file, l.options.Files[c.File].Text)
 			l.values.used = append(l.values.used, c.text.Names()...)
 		}

@@ -28,7 +28,8 @@ func (l *loader) container(s *Service, n *tree.Node) {
 	if slices.Equal(s.Entrypoint, []string{""}) { // Docker's other way to write an empty one
 		s.Entrypoint = nil
 	}
-	if spec.OwnEntrypoint = n.Get("entrypoint") != nil; len(s.Entrypoint) > 0 {
+	spec.OwnEntrypoint = n.Get("entrypoint") != nil
+	if len(s.Entrypoint) > 0 {
 		s.Moments = values.With(s.Moments, api.MomentEntrypoint, s.Entrypoint)
 	}
 	l.checks(s, n)

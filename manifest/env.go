@@ -139,7 +139,8 @@ func (l *loader) required(m *Manifest) {
 		if first == nil || e.node.Line < first.Line {
 			first = e.node
 		}
-		if names = append(names, e.Name); e.why != "" {
+		names = append(names, e.Name)
+		if e.why != "" {
 			why[e.Name] = " (" + tree.Quote(e.why) + ")"
 		}
 	}

@@ -30,7 +30,8 @@ func (l *loader) parse(text string) (root *tree.Node, vars []string) {
 			env[f.Name] = strings.Repeat("x", generatedLength)
 		}
 	}
-	if maps.Copy(env, l.env); len(env) == len(l.env) {
+	maps.Copy(env, l.env)
+	if len(env) == len(l.env) {
 		return root, vars
 	}
 	l.env, *l.Report = env, tree.Report{}

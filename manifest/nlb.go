@@ -123,7 +123,8 @@ func (l *loader) allowed(at string, n *tree.Node, internal bool, e *listener) bo
 		}
 		seen[p.String()] = true
 	}
-	if e.allowed = sortedKeys(seen); internal {
+	e.allowed = sortedKeys(seen)
+	if internal {
 		if e.allowed = api.PrivateNetworks(e.allowed); len(e.allowed) == 0 {
 			l.Problem(n, "%sscheme internal admits only private addresses, and allow_cidr has none", at)
 		}

@@ -15,7 +15,8 @@ import (
 func (l *loader) checkServerKeys(r *Resource) {
 	for _, key := range []string{"aliases", "login", "environment", "arguments", "configMounts"} {
 		n := r.node.Get(key)
-		if l.needsValues(n); n != nil && r.Service == nil {
+		l.needsValues(n)
+		if n != nil && r.Service == nil {
 			l.NotActing(n.Path)
 			l.Instead(n.Path, "the rack does not run this resource")
 		}

@@ -75,7 +75,8 @@ func (s *Store) portions(e state.Entry) (out [][]byte, refused error) {
 	for _, half := range []state.Command{first, second} {
 		e.Command = half
 		parts, err := s.portions(e)
-		if out = append(out, parts...); err != nil {
+		out = append(out, parts...)
+		if err != nil {
 			refused = err
 		}
 	}

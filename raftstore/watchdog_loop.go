@@ -57,7 +57,8 @@ func (s *Store) watch() {
 
 // lead sends whether this server is the leader. It replaces a value that was not received yet.
 func (w *watchdog) lead(leads bool) {
-	if w.leaderSince = (time.Time{}); leads {
+	w.leaderSince = time.Time{}
+	if leads {
 		w.leaderSince = time.Now()
 	}
 	select {

@@ -94,7 +94,8 @@ func (s *search) filters() ([]api.Filter, []int32) {
 			all = append(all, api.Filter{Name: no.name(), Text: s.c.hint(no, no.text(s.sh.ask))})
 		}
 		f := &all[k]
-		if f.Removed++; len(f.Nodes) < examplesMax {
+		f.Removed++
+		if len(f.Nodes) < examplesMax {
 			f.Nodes = append(f.Nodes, s.c.ids[i])
 		}
 	}

@@ -51,7 +51,8 @@ func (r *run) makeRoom(nodes *search, missing int, waiting *reasons) int {
 	cheap := 0
 	for _, i := range nodes.fullNodes() {
 		if e, ok := r.evict(nodes, i, mine); ok {
-			if ways = append(ways, e); e.cost.priority == 0 {
+			ways = append(ways, e)
+			if e.cost.priority == 0 {
 				cheap++
 			}
 		}
@@ -74,7 +75,8 @@ func (r *run) makeRoom(nodes *search, missing int, waiting *reasons) int {
 		}
 		r.promise(nodes, e.node, waiting)
 		again, ok := r.evict(nodes, e.node, mine)
-		if ways[best] = again; !ok || nodes.hosts {
+		ways[best] = again
+		if !ok || nodes.hosts {
 			ways = slices.Delete(ways, best, best+1)
 		}
 	}
@@ -193,7 +195,8 @@ func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, m
 	for p := range r.state.ProcessesOn(r.cluster.ids[i]) {
 		if isTask(p) && p.Desired == api.DesiredRun && !r.victims[p.ID] &&
 			(!p.Run.Task.AtMostOnce || mine > oneOffPriority) {
-			if priority[p.ID] = taskPriority; p.Run.Task.AtMostOnce {
+			priority[p.ID] = taskPriority
+			if p.Run.Task.AtMostOnce {
 				priority[p.ID]++ // it would fail for good
 			}
 			out = append(out, p)

@@ -170,7 +170,8 @@ func (r *taskRun) place(w *Work, share float64) bool {
 		if most = min(most, l.Admits()); most > 0 {
 			continue
 		}
-		if w.Wait = l.Full(false); w.Running+len(w.On) > 0 {
+		w.Wait = l.Full(false)
+		if w.Running+len(w.On) > 0 {
 			return false
 		}
 		if r.possible(key) < 0 { // nothing is kept for it
@@ -227,7 +228,8 @@ func (r *taskRun) fill(w *Work, q *request, key fullKey, most int, share float64
 	for n := 0; n < most && r.left > 0 && (n == 0 || r.share(w.App) <= share); n++ {
 		i, grant, ok := nodes.next(0)
 		if !ok {
-			if w.Wait = r.whyFull(nodes); q.barred == nil {
+			w.Wait = r.whyFull(nodes)
+			if q.barred == nil {
 				r.full[key] = w.Wait
 			}
 			return

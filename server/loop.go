@@ -142,7 +142,8 @@ func (l *loop) next(ctx context.Context, updates <-chan raftstore.Update, due <-
 		at = steps.Sooner(at, l.now().Add(timerWaitMax))
 	}
 	at = steps.Sooner(at, l.decider.jobsDue)
-	if at = steps.Sooner(at, steps.Sooner(l.decider.livenessDue, l.decider.canaryDue)); len(l.decider.left) > 0 {
+	at = steps.Sooner(at, steps.Sooner(l.decider.livenessDue, l.decider.canaryDue))
+	if len(l.decider.left) > 0 {
 		at = l.now()
 	}
 	if !at.IsZero() {
@@ -222,7 +223,8 @@ func (l *loop) pass(
 	in.Canaries = l.canaries()
 	entries, wake := l.decider.decide(v, ch, in, l.advanced)
 	thought := l.now()
-	if rested = thought; len(l.decider.left) == 0 {
+	rested = thought
+	if len(l.decider.left) == 0 {
 		rested = thought.Add(min(pauseShare*thought.Sub(began), pauseMax))
 	}
 	if err := l.propose(ctx, entries, func(state.Changes) {}); err != nil {

@@ -51,7 +51,8 @@ func (c rackCollector) Collect(ch chan<- prometheus.Metric) {
 	nodes := map[api.NodeStatus]int{api.NodeReady: 0, api.NodeDown: 0}
 	disks := map[api.DiskLevel]int{api.DiskFine: 0, api.DiskFilling: 0, api.DiskNearlyFull: 0, api.DiskFull: 0}
 	for n := range v.Nodes() {
-		if nodes[n.Status]++; n.Disk != nil && n.Status == api.NodeReady {
+		nodes[n.Status]++
+		if n.Disk != nil && n.Status == api.NodeReady {
 			disks[n.Disk.Level]++
 		}
 	}

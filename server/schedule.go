@@ -106,7 +106,8 @@ func (d *Decider) plan(
 // runJobs is the step for jobs. It follows schedule, so that tasks get the room that is left. It keeps its next wake-up
 // itself, in d.jobsDue.
 func (d *Decider) runJobs(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, _ time.Time) {
-	if cmds, d.jobsDue = jobs.Step(v, ch, in); jobs.Any(v) && len(d.left) == 0 {
+	cmds, d.jobsDue = jobs.Step(v, ch, in)
+	if jobs.Any(v) && len(d.left) == 0 {
 		cmds = append(cmds, jobs.Place(v, d.cluster, ch, in)...)
 	}
 	return cmds, time.Time{}

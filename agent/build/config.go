@@ -73,7 +73,8 @@ func (c *Config) setDefaults() error {
 	if err != nil {
 		return fmt.Errorf("builder: %w", err)
 	}
-	if c.Root = root; len(root) > 80 {
+	c.Root = root
+	if len(root) > 80 {
 		return api.Errorf(api.CodeInvalid, "builder: the path of the root directory %q is longer than 80 bytes", root)
 	}
 	if len(c.Command) == 0 {

@@ -119,7 +119,8 @@ func (p *progress) output(s *step, stream int, data []byte) {
 		if found || len(line) > 0 {
 			p.print(s, stream, line)
 		}
-		if data = rest; !found {
+		data = rest
+		if !found {
 			break
 		}
 	}

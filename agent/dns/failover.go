@@ -37,7 +37,8 @@ func (d *Failover) Set(names map[string][]netip.AddrPort) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.Zone.Names, d.kept = names, false
-	if d.save(); !d.kept && d.resting != nil {
+	d.save()
+	if !d.kept && d.resting != nil {
 		d.resting.wakeAt(past)
 	}
 }

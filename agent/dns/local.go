@@ -63,7 +63,8 @@ func (s *Server) forward(q *dns.Msg, asker netip.Addr, network string) *dns.Msg 
 	if gateway, err := netip.ParseAddrPort(s.addr); err == nil &&
 		strings.HasSuffix(strings.ToLower(question.Name), ".localhost.") {
 		m := reply(q, dns.RcodeSuccess)
-		if m.Authoritative = true; question.Qtype == dns.TypeA {
+		m.Authoritative = true
+		if question.Qtype == dns.TypeA {
 			m.Answer = addresses(question.Name, []net.IP{gateway.Addr().AsSlice()})
 		}
 		return m

@@ -76,7 +76,8 @@ func (d *Secondary) Run(ctx context.Context) {
 		wait := refreshEvery
 		if gateway := d.refresh(); gateway.IsValid() {
 			if err := d.serve(ctx, gateway); err != nil {
-				if wait = serveRetry; err.Error() != failed {
+				wait = serveRetry
+				if err.Error() != failed {
 					d.log.Warn("secondary DNS server not serving", "err", err)
 				}
 				failed = err.Error()

@@ -76,7 +76,8 @@ func (v *verdicts) has(name string, u *upstreams) bool {
 	v.mu.Lock()
 	known := v.names[name]
 	if known == nil {
-		if known = (&verdict{first: make(chan struct{})}); v.names == nil {
+		known = (&verdict{first: make(chan struct{})})
+		if v.names == nil {
 			v.names = map[string]*verdict{}
 		}
 		v.names[name] = known

@@ -56,7 +56,8 @@ func (d *Secondary) awaitSleeper(from net.Addr, q *dns.Msg) bool {
 func (d *Secondary) awaitName(ctx context.Context, name string) bool {
 	for {
 		changed := d.nextChange()
-		if d.refresh(); d.server.Load().table.Load().has(name) {
+		d.refresh()
+		if d.server.Load().table.Load().has(name) {
 			return true
 		}
 		select {

@@ -41,7 +41,8 @@ func (c *client) proxy(ctx context.Context, engine Engine, id api.ProcessID, por
 func (c *client) dial(ctx context.Context, addr string) error {
 	conn, err := (&net.Dialer{Timeout: dialMax}).DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return api.Errorf(api.CodeUnavailable, "this node cannot connect to %s: %w", addr, err).Because(api.ReasonCannotConnect)
+		return api.Errorf(api.CodeUnavailable, "this node cannot connect to %s: %w", addr, err).
+			Because(api.ReasonCannotConnect)
 	}
 	defer conn.Close()
 	return c.join(ctx, conn.(*net.TCPConn), addr)

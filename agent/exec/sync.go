@@ -81,7 +81,8 @@ func followOne(root *os.Root, h *tar.Header, content io.Reader) error {
 	return replace(root, name, func(dir *os.Root, new string) error {
 		mode := fs.FileMode(e.Mode)
 		if mode == 0 {
-			if mode = 0o644; there {
+			mode = 0o644
+			if there {
 				mode = old.Mode().Perm()
 			}
 		}

@@ -98,7 +98,8 @@ func (b *backup) settle(ctx context.Context) (filetree.Summary, error) {
 			freezes++
 			p, still, err = b.frozenPass(ctx)
 		}
-		if took = time.Since(began); err != nil {
+		took = time.Since(began)
+		if err != nil {
 			return filetree.Summary{}, err
 		}
 		if p.Torn = !still && p.differs; !p.Torn || freezes == freezesMax {
@@ -118,7 +119,8 @@ func (b *backup) frozenPass(ctx context.Context) (p *pass, still bool, err error
 	began, users := time.Now(), b.users()
 	thaw, all, err := b.freeze(ctx, users)
 	limit := time.AfterFunc(b.cfg.FreezeMax-time.Since(began), func() { _ = thaw() }) // its error is returned below
-	if b.packer.hold = true; err == nil {
+	b.packer.hold = true
+	if err == nil {
 		p, err = b.pass(ctx, true)
 	}
 	still = limit.Stop() && all

@@ -117,10 +117,12 @@ func (b *builder) leave(next string) error {
 	}
 	for len(b.open) > 1 && !filetree.Within(path.Dir(next), b.top().entry.Path) {
 		left := *b.top()
-		if b.open = b.open[:len(b.open)-1]; left.changed {
+		b.open = b.open[:len(b.open)-1]
+		if left.changed {
 			b.written.add(left.fd)
 		}
-		if unix.Close(left.fd); !left.changed {
+		unix.Close(left.fd)
+		if !left.changed {
 			continue
 		}
 		if err := setAttributes(b.top().fd, path.Base(left.entry.Path), left.entry); err != nil {
@@ -204,7 +206,8 @@ func descend(root int, path string) (dir int, rest string, err error) {
 		if errors.Is(err, unix.ENOENT) {
 			return dir, path, nil
 		}
-		if unix.Close(dir); err != nil {
+		unix.Close(dir)
+		if err != nil {
 			return -1, "", failed("enter", name, err)
 		}
 		dir, path = next, below

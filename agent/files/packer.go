@@ -176,7 +176,8 @@ func (p *packer) store(contents []byte, hash filetree.Hash, had *filetree.Chunk)
 	p.pack = p.codec.Compress(p.pack, contents)
 	c := filetree.Chunk{Length: uint32(len(contents)), Hash: hash, Pack: p.id, At: uint32(at),
 		Stored: uint32(len(p.pack) - at)}
-	if p.remember(c); len(p.pack) < packSize {
+	p.remember(c)
+	if len(p.pack) < packSize {
 		return c, nil
 	}
 	return c, p.finish()
@@ -185,7 +186,8 @@ func (p *packer) store(contents []byte, hash filetree.Hash, had *filetree.Chunk)
 // finish ends the pack, if one was begun.
 func (p *packer) finish() error {
 	id, pack := p.id, p.pack
-	switch p.id, p.pack = 0, p.pack[:0]; {
+	p.id, p.pack = 0, p.pack[:0]
+	switch {
 	case id == 0:
 		return nil
 	case p.hold:
@@ -217,7 +219,8 @@ func (p *packer) release() error {
 			return err
 		}
 		err = p.send(id, func() error { _, err := io.Copy(p.conn, f); return err })
-		if f.Close(); err != nil {
+		f.Close()
+		if err != nil {
 			return err
 		}
 		if err := os.Remove(f.Name()); err != nil {

@@ -95,7 +95,8 @@ func nvidiaModels(root string) map[int]string {
 		model, minor := "", -1
 		for line := range strings.Lines(read(file)) {
 			name, value, _ := strings.Cut(line, ":")
-			switch value = strings.TrimSpace(value); strings.TrimSpace(name) {
+			value = strings.TrimSpace(value)
+			switch strings.TrimSpace(name) {
 			case "Model":
 				model = value
 			case "Device Minor":

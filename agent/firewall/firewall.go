@@ -238,7 +238,8 @@ func (f *Firewall) save() {
 	if err == nil && !slices.Equal(doc, f.saved) {
 		err = durable.WriteFile(TableFile(f.cfg.Dir), doc)
 	}
-	if f.unsaved = err; err == nil {
+	f.unsaved = err
+	if err == nil {
 		f.saved = doc
 	}
 }

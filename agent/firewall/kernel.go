@@ -115,7 +115,8 @@ func (k *kernel) change(remove, add []element) (err error) {
 	if err == nil {
 		err = k.conn.Flush()
 	}
-	if k.stamp = next; err != nil {
+	k.stamp = next
+	if err != nil {
 		k.close()
 	}
 	return err

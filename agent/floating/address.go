@@ -59,7 +59,8 @@ func (a *address) look(ctx context.Context, o order) {
 	if errors.Is(err, netlink.ErrDumpInterrupted) && a.socket != nil { // a process has just got its network
 		l, leased, err = a.socket.link, a.kernel != away, nil
 	}
-	if a.looked, a.problem = time.Now(), err; err != nil {
+	a.looked, a.problem = time.Now(), err
+	if err != nil {
 		return
 	}
 	if a.socket != nil && (a.socket.link != l || a.kernel != away && !leased) { // another node may have it by now
@@ -67,7 +68,8 @@ func (a *address) look(ctx context.Context, o order) {
 		leased = false
 	}
 	if a.socket == nil {
-		if a.socket, a.problem = openSocket(l, a.addr); leased { // the agent has started again
+		a.socket, a.problem = openSocket(l, a.addr)
+		if leased { // the agent has started again
 			a.claim.enter(held)
 		}
 	}

@@ -129,7 +129,8 @@ func (c *claim) step(o order, connected bool) message {
 	if c.age++; c.phase == quiet && o.role != previous && c.age > quietMax {
 		c.phase = away
 	}
-	if c.idle++; connected {
+	c.idle++
+	if connected {
 		c.idle = 0
 	}
 	free := o.role == holder && c.silent >= holderProbes || o.role == deputy && c.heard && c.silent >= deputyProbes

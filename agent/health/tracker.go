@@ -129,7 +129,8 @@ func (m *Tracker) failed(r api.ProbeResult) {
 	}
 	switch r.Kind {
 	case KindHealth:
-		if m.status.Probe = &r; early && m.status.Health == api.HealthUnknown || !m.up {
+		m.status.Probe = &r
+		if early && m.status.Health == api.HealthUnknown || !m.up {
 			m.failures[r.Kind] = 0 // failures during the start do not count
 			return
 		}

@@ -26,7 +26,7 @@ func Watch(
 	for _, c := range checks(spec, in, addr) {
 		wg.Go(func() { w.repeat(ctx, c, probed) })
 	}
-	if !Checked(spec) && !spec.ProvedByCommand() && pause(ctx, time.Until(started.Add(unproved(spec)))) {
+	if !Checked(spec) && !spec.ProvedByCommand() && sleep(ctx, time.Until(started.Add(unproved(spec)))) {
 		w.mu.Lock()
 		w.tracker.status.Health = api.HealthHealthy
 		w.tell(w.tracker.status)
@@ -79,7 +79,7 @@ func (w *watcher) repeat(ctx context.Context, c *check, probed func(api.ProbeRes
 func (w *watcher) next(ctx context.Context, c *check, due time.Time, closed bool) api.ProbeResult {
 	for closed {
 		wait := max(closedPauseMin, time.Since(w.tracker.started)/closedPart)
-		if wait >= time.Until(due) || !pause(ctx, wait) {
+		if wait >= time.Until(due) || !sleep(ctx, wait) {
 			break
 		}
 		r := c.run(ctx, time.Now)
@@ -88,7 +88,7 @@ func (w *watcher) next(ctx context.Context, c *check, due time.Time, closed bool
 		}
 		closed = r.Error == refused
 	}
-	if !pause(ctx, time.Until(due)) {
+	if !sleep(ctx, time.Until(due)) {
 		return api.ProbeResult{}
 	}
 	return c.run(ctx, time.Now)
@@ -102,8 +102,8 @@ func (w *watcher) tell(v Status) {
 	}
 }
 
-// pause waits for a time, and returns false if ctx ends before.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits for a time, and returns false if ctx ends before.
+func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return true
 	}

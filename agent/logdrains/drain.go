@@ -92,7 +92,8 @@ func (d *drain) run(ctx context.Context) {
 			d.apply(0, d.target.Send(ctx, nil), now)
 		}
 		if len(d.queue.lines) == 0 {
-			if d.discover(now); !now.Before(d.due) {
+			d.discover(now)
+			if !now.Before(d.due) {
 				d.fill(now)
 			}
 		}
@@ -233,7 +234,8 @@ func (d *drain) fill(now time.Time) {
 	// Each batch begins with the service after the last one that had its turn.
 	for idle := 0; idle < len(d.groups) && !d.queue.full(); {
 		d.turn = (d.turn + 1) % len(d.groups)
-		if idle++; d.groups[d.turn].pull(&d.queue, peek) {
+		idle++
+		if d.groups[d.turn].pull(&d.queue, peek) {
 			idle = 0
 		}
 	}
@@ -266,7 +268,8 @@ func (d *drain) send(ctx context.Context) {
 	d.mu.Unlock()
 	o := d.target.Send(ctx, d.queue.lines[:n])
 	if ctx.Err() != nil && o.Verdict != batchAccepted {
-		if o.Problem = ""; o.Verdict != targetBroken {
+		o.Problem = ""
+		if o.Verdict != targetBroken {
 			o = outcome{Verdict: sendAgain} // the agent is stopping; that is no answer
 		}
 	}

@@ -48,7 +48,8 @@ func (g *group) pull(q *queue, peek func(*source) bool) bool {
 			}
 		}
 		s := g.ready[oldest]
-		if s.take(q); !peek(s) {
+		s.take(q)
+		if !peek(s) {
 			s.setPosition()
 			g.ready = slices.Delete(g.ready, oldest, oldest+1)
 		}

@@ -131,7 +131,8 @@ func (w *web) request(ctx context.Context, as encoding, lines []logLine) (*http.
 	for name, value := range w.headers {
 		r.Header.Set(name, value)
 	}
-	if r.Header.Del("Content-Encoding"); as.gzip {
+	r.Header.Del("Content-Encoding")
+	if as.gzip {
 		r.Header.Set("Content-Encoding", "gzip")
 	}
 	return r, nil

@@ -185,7 +185,8 @@ func (s *Store) Tail(id api.ProcessID, n int) []string {
 			at, lines = len(lines), append(lines, "")
 		}
 		lines[at] += string(e.Text[:min(len(e.Text), tailTextMax-len(lines[at]))])
-		if delete(open, e.Stream); e.Partial {
+		delete(open, e.Stream)
+		if e.Partial {
 			open[e.Stream] = at
 		}
 	}

@@ -88,7 +88,8 @@ func observe(before map[wgtypes.Key]session, peers []wgtypes.Peer, now time.Time
 		if p.ReceiveBytes != s.received && p.ReceiveBytes > 0 && (known || now.Sub(p.LastHandshakeTime) < sessionMax) {
 			s.heard = now
 		}
-		if s.received = p.ReceiveBytes; p.Endpoint != nil {
+		s.received = p.ReceiveBytes
+		if p.Endpoint != nil {
 			at := p.Endpoint.AddrPort()
 			s.from = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
 		}
@@ -193,7 +194,8 @@ func (n *Network) saveEncryption() error {
 	} else if err == nil {
 		err = writeAtomic(n.encryptionFile(), doc)
 	}
-	if t.saved = err == nil; err != nil {
+	t.saved = err == nil
+	if err != nil {
 		return fmt.Errorf("keep the state of the encryption: %w", err)
 	}
 	return nil

@@ -196,7 +196,8 @@ func (n *Network) dropTunnel() error {
 		return nil
 	}
 	err := n.closeTunnel()
-	if n.tunnel.index = 0; missing == nil {
+	n.tunnel.index = 0
+	if missing == nil {
 		err = errors.Join(err, netlink.LinkDel(link))
 	}
 	if err != nil {

@@ -100,7 +100,8 @@ func (f *proxyRequest) describe(host string) http.Header {
 		}
 	}
 	client, target := f.client, http1.Target(f.r)
-	if client.Host, client.Prefix = host, ""; strings.Contains(f.r.Host, ":") {
+	client.Host, client.Prefix = host, ""
+	if strings.Contains(f.r.Host, ":") {
 		client.Host = net.JoinHostPort(host, client.Port)
 	}
 	http1.SetForwarded(h, client)

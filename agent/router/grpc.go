@@ -193,7 +193,8 @@ func (g *grpcCall) ended(err error) error {
 		}
 	case g.r.Context().Err() == nil: // else the client has left
 		g.route.Metrics.Cut.Inc()
-		if g.broken = true; call && isCall(g.r) { // a reset would be INTERNAL, after which clients do not try again
+		g.broken = true
+		if call && isCall(g.r) { // a reset would be INTERNAL, after which clients do not try again
 			g.response.Trailer = http.Header{}
 			setStatus(g.response.Trailer, codeUnavailable, "the process has ended, or the stream was idle for too long")
 			return io.EOF

@@ -132,7 +132,8 @@ func (x *exchange) sendBuffered(c *targets.Conn, head []byte) (keep bool, err er
 	if early, ok := errors.AsType[targets.EarlyError](werr); werr != nil && (!ok || early.Unsent || isTimeout(werr)) {
 		return false, werr
 	}
-	if keep, err = x.respond(c, nil); werr != nil {
+	keep, err = x.respond(c, nil)
+	if werr != nil {
 		keep = false // it answered before it had read the whole request
 	}
 	x.gone = err != nil && x.r.Context().Err() != nil

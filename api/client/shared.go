@@ -83,7 +83,8 @@ func (c *Client) shared(ctx context.Context, a api.AppInfo) (api.ResourceInfo, e
 		if err != nil {
 			return r, err
 		}
-		if r.Waiting = cmp.Or(b.Failure, b.Waiting); b.Failure != "" {
+		r.Waiting = cmp.Or(b.Failure, b.Waiting)
+		if b.Failure != "" {
 			r.Status = "failed"
 		}
 	}

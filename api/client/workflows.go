@@ -48,7 +48,8 @@ func (c *Client) FindWorkflow(ctx context.Context, id string) (Workflow, error) 
 	}
 	var known []string
 	for _, w := range list {
-		if known = append(known, w.ID); w.ID == id {
+		known = append(known, w.ID)
+		if w.ID == id {
 			return w, nil
 		}
 	}

@@ -54,7 +54,8 @@ func normal(text string) (string, bool) {
 		if err != nil {
 			return "", false
 		}
-		if name = strings.TrimSuffix(mapped, "."); wild {
+		name = strings.TrimSuffix(mapped, ".")
+		if wild {
 			name = "*." + name
 		}
 	}
@@ -78,17 +79,20 @@ func explain(text string) *Error {
 		rest, why = after, "it is a URL"
 	}
 	if i := strings.IndexAny(rest, "/?#"); i >= 0 {
-		if rest = rest[:i]; why == "" {
+		rest = rest[:i]
+		if why == "" {
 			why = "it has a path"
 		}
 	}
 	if _, after, found := strings.Cut(rest, "@"); found {
-		if rest = after; why == "" {
+		rest = after
+		if why == "" {
 			why = "it is an e-mail address"
 		}
 	}
 	if u, err := url.Parse("//" + rest); err == nil && u.Port() != "" {
-		if rest = u.Hostname(); why == "" {
+		rest = u.Hostname()
+		if why == "" {
 			why = "it has a port"
 		}
 	}
@@ -145,7 +149,8 @@ func Loop(from string, next func(host string) string) string {
 	way := []string{from}
 	for to := next(from); to != ""; to = next(to) {
 		back := slices.Contains(way, to)
-		if way = append(way, to); back {
+		way = append(way, to)
+		if back {
 			return strings.Join(way, " → ")
 		}
 	}

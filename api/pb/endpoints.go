@@ -29,7 +29,8 @@ func PackEndpoints(list []netip.AddrPort) []byte {
 		ip := e.Addr().As4()
 		at := binary.BigEndian.Uint32(ip[:])
 		head := uint64(at-addr) << 1
-		if addr = at; e.Port() == port {
+		addr = at
+		if e.Port() == port {
 			out = binary.AppendUvarint(out, head)
 			continue
 		}

@@ -122,7 +122,8 @@ func (c *comeback) prepare(cmd *cobra.Command) (config server.Config, err error)
 	if err := f.applyAdvertise(cmd); err != nil {
 		return config, err
 	}
-	if config = f.config(slog.New(slog.DiscardHandler)); c.dev {
+	config = f.config(slog.New(slog.DiscardHandler))
+	if c.dev {
 		config.Dir = filepath.Join(f.dir, "server")
 	}
 	if err := raftstore.CheckEmpty(empty); err != nil {

@@ -192,7 +192,8 @@ func (c *Cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // gate returns why a call is refused before anybody looks at it, and what else goes wrong.
 func (c *Cloud) gate(signed []string, action string) (*refusal, Fault) {
 	fault := None
-	if c.calls[action]++; c.Fault != nil {
+	c.calls[action]++
+	if c.Fault != nil {
 		fault = c.Fault(action)
 	}
 	switch {

@@ -246,7 +246,8 @@ func (c *Cloud) terminate(in form) (node, *refusal) {
 // listActivities lists only why a group that is full starts no machine.
 func (c *Cloud) listActivities(in form) (node, *refusal) {
 	g := c.groups[in.text("AutoScalingGroupName")]
-	if in.number("MaxRecords"); g == nil || !g.Full {
+	in.number("MaxRecords")
+	if g == nil || !g.Full {
 		return nil, nil
 	}
 	return node{tag("Activities", tag("member", node{tag("StatusCode", "Failed"),

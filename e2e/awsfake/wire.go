@@ -116,7 +116,8 @@ func (f form) rest() *refusal {
 			rest = append(rest, name)
 		}
 	}
-	if slices.Sort(rest); len(rest) > 0 {
+	slices.Sort(rest)
+	if len(rest) > 0 {
 		return refuse("InvalidParameterValue", "this fake does not know the parameters %s", strings.Join(rest, ", "))
 	}
 	return nil

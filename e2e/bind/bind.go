@@ -69,7 +69,8 @@ func Start(t *testing.T, on *hosts.Host, port string, lines ...string) *Server {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if _ = cmd.Wait(); t.Failed() { // the end of the test has killed it
+		_ = cmd.Wait()
+		if t.Failed() { // the end of the test has killed it
 			t.Logf("named:\n%s", &said)
 		}
 	})
@@ -97,7 +98,8 @@ func (s *Server) transfer() (all []dns.RR, err error) {
 		return nil, err
 	}
 	for part := range parts {
-		if all = append(all, part.RR...); part.Error != nil {
+		all = append(all, part.RR...)
+		if part.Error != nil {
 			err = part.Error
 		}
 	}

@@ -204,7 +204,8 @@ func (b *Browser) Choose(id, path string) {
 	b.t.Helper()
 	run(b, "choose "+path, chromedp.SetUploadFiles(chromedp.CSS("#"+id), []string{path}))
 	for end := time.Now().Add(stepMax); b.Eval("document.getElementById('"+id+"').files.length") == "0"; {
-		if time.Sleep(50 * time.Millisecond); time.Now().After(end) { // the browser lists a directory by and by
+		time.Sleep(50 * time.Millisecond)
+		if time.Now().After(end) { // the browser lists a directory by and by
 			b.t.Fatalf("%s has no files", path)
 		}
 	}

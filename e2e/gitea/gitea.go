@@ -121,7 +121,8 @@ func (s *Server) Call(user, call, body string, into any) {
 	s.must(err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
-	if s.must(err); answer.StatusCode >= 300 {
+	s.must(err)
+	if answer.StatusCode >= 300 {
 		s.t.Fatalf("%s: %s %s", call, answer.Status, bytes.TrimSpace(text))
 	}
 	if into != nil {

@@ -47,7 +47,8 @@ func (c *Capture) Count(text string) (frames, with int, err error) {
 		if err != nil {
 			return frames, with, fmt.Errorf("hosts: capture: %w", err)
 		}
-		if frames++; bytes.Contains(frame[:n], []byte(text)) {
+		frames++
+		if bytes.Contains(frame[:n], []byte(text)) {
 			with++
 		}
 	}

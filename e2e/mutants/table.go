@@ -1,5 +1,7 @@
 package mutants
 
+import "fmt"
+
 // Mutant is a bug, and the test that finds it.
 type Mutant struct {
 	Name string
@@ -17,6 +19,21 @@ type Finder struct {
 
 // The simulator with all faults: for a rack, and for a database with standbys.
 var storm, ledger = scenario("TestFaults"), scenario("TestStandbys")
+
+// rules is the file that says which operations run beside each other, and aRule where it looks one up.
+const rules, aRule = "raftstore/state/operation_rules.go", "return rules[kind]"
+
+// pairs is the test of all rules.
+var pairs = Finder{"./e2e/bubble", "TestEveryPair"}
+
+// without returns what replaces aRule, so that a list in the rule of one kind of operation lacks another kind.
+func without(kind, list, other string) string {
+	return fmt.Sprintf(`r := rules[kind]
+		if kind == api.%s {
+			r.%s = slices.DeleteFunc(slices.Clone(r.%[2]s), func(k api.OperationKind) bool { return k == api.%s })
+		}
+		return r`, kind, list, other)
+}
 
 // scenario is a test of the simulator.
 func scenario(test string) Finder { return Finder{"./cmd/slipwayd/sim", test} }
@@ -41,6 +58,20 @@ var Mutants = []Mutant{
 		"limit}", Finder{"./server/steps/liveness", "TestStep"}},
 	{"a full disk keeps a database from its data", "scheduler/search.go", "!ok || !s.sh.suitsButForDisk(i)",
 		"!ok || s.sh.nodeResults[i].why != candidate", Finder{"./scheduler", "TestTranscripts"}},
+
+	// The rules for operations.
+	{"a restore does not wait for a one-off", rules, aRule, without("OpRestore", "waits", "OpRun"), pairs},
+	{"a restore does not wait for a deployment", rules, aRule, without("OpRestore", "waits", "OpDeployment"), pairs},
+	{"a move does not wait for a timer", rules, aRule, without("OpMove", "waits", "OpTimer"), pairs},
+	{"an upgrade does not wait for tasks", rules, aRule, without("OpUpgrade", "waits", "OpJob"), pairs},
+	{"a revert goes beside a one-off", rules, aRule, without("OpRevert", "refused", "OpRun"), pairs},
+	{"a move goes beside a restore", rules, aRule, without("OpMove", "refused", "OpRestore"), pairs},
+	{"a deployment does not wait for a restore", rules, aRule, without("OpDeployment", "waits", "OpRestore"), pairs},
+	{"a one-off starts beside a restore", rules, aRule, without("OpRun", "waits", "OpRestore"), pairs},
+	{"a backup does not wait for its database", rules, aRule, without("OpBackup", "waits", "OpRestart"), pairs},
+	{"a copy may not return to a draining node", rules, "v.format >= FormatOperations || kind", "kind", pairs},
+	{"new timers keep a move waiting", rules, aRule, without("OpTimer", "waits", "OpClaim"),
+		Finder{"./e2e/bubble", "TestWhoWaitsSaysForWhat"}},
 
 	// The state.
 	{"accept a stale plan", "raftstore/state/plan.go", "case !ask.Fits(n.Available().Sub(used.Amount)):",

@@ -108,7 +108,8 @@ func (p *Part) Start() error {
 			p.cmd, p.ended = cmd, ended
 			p.mu.Unlock()
 		}
-		if started <- err; err == nil {
+		started <- err
+		if err == nil {
 			p.await(cmd)
 		}
 	}()

@@ -151,7 +151,8 @@ func (r *Rack) onLoopback() error {
 			addrs = append(addrs, fmt.Sprint("127.0.0.1:", free[i]))
 			p.flags = append(p.flags, flag, addrs[i])
 		}
-		if free = free[4:]; p.role != "agent" {
+		free = free[4:]
+		if p.role != "agent" {
 			p.api, p.registry = addrs[0], addrs[1]
 		}
 	}

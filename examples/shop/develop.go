@@ -35,7 +35,8 @@ func main() {
 			log.Fatal(err)
 		}
 		if next := compile(); next != nil && !os.SameFile(next, runs) {
-			if runs = next; shop != nil {
+			runs = next
+			if shop != nil {
 				_ = shop.Process.Signal(syscall.SIGTERM) // it may have ended
 				_ = shop.Wait()
 			}

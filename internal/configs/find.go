@@ -100,7 +100,8 @@ func (f *Found) follow(written, at string) (from string, e Entry, err error) {
 	from, rest := ".", strings.Split(at, "/")
 	for links := 0; len(rest) > 0; {
 		next := path.Join(from, rest[0])
-		if rest = rest[1:]; next == ".." {
+		rest = rest[1:]
+		if next == ".." {
 			return "", e, outside
 		}
 		switch e, err = f.source.Stat(next); {

@@ -30,7 +30,8 @@ func Pack(items []Item, contents map[string][]byte) ([]byte, error) {
 		if item.Executable() || item.Mode.IsDir() {
 			h.Mode = 0o755
 		}
-		if h.Size = int64(len(contents[item.From])); item.Mode.IsDir() {
+		h.Size = int64(len(contents[item.From]))
+		if item.Mode.IsDir() {
 			h.Typeflag = tar.TypeDir
 		}
 		if err := w.WriteHeader(&h); err != nil {
@@ -76,7 +77,8 @@ func Unpack(archive io.Reader, dir string, writable bool) error {
 func unpackOne(root *os.Root, h *tar.Header, content io.Reader, writable bool) error {
 	name, mode := filepath.FromSlash(h.Name), fs.FileMode(0o644|h.Mode&0o111)
 	if h.Typeflag == tar.TypeDir {
-		if mode = 0o755; writable {
+		mode = 0o755
+		if writable {
 			mode = 0o777
 		}
 		if err := root.Mkdir(name, mode); err != nil {

@@ -58,7 +58,8 @@ func decode(file string) (string, error) {
 	}
 	line := 0
 	for l := range strings.Lines(text) {
-		if line++; !utf8.ValidString(l) {
+		line++
+		if !utf8.ValidString(l) {
 			return "", fmt.Errorf("line %d is not valid UTF-8; save the file as UTF-8", line)
 		}
 	}

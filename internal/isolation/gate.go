@@ -201,7 +201,8 @@ func (g *Gate) count(p Pair, passed bool) {
 	if !known && len(g.counts) >= countsMax {
 		return
 	}
-	if c.Pair = p; passed {
+	c.Pair = p
+	if passed {
 		c.Passed++
 	} else {
 		c.Refused++

@@ -184,7 +184,8 @@ func label(root *os.Root, project uint32) error {
 		if err := ioctl(f, getAttributes, &a); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		if a.project = project; isDir {
+		a.project = project
+		if isDir {
 			a.flags |= inherit
 		}
 		if err := ioctl(f, setAttributes, &a); err != nil {

@@ -249,7 +249,8 @@ func (l *Log) append(entries []*raft.Log) error {
 		copied[i] = *e
 	}
 	cut := l.cut
-	if l.cut = 0; cut == copied[0].Index {
+	l.cut = 0
+	if cut == copied[0].Index {
 		l.wait()
 		return l.flush(func(b *bbolt.Bucket) error {
 			if err := deleteRange(b.Cursor(), cut, math.MaxUint64); err != nil {

@@ -189,7 +189,8 @@ func newBodies() *bodies {
 // Read implements io.Reader.
 func (b *bodies) Read(p []byte) (int, error) {
 	n := copy(p, b.rest)
-	if b.rest = b.rest[n:]; n == 0 {
+	b.rest = b.rest[n:]
+	if n == 0 {
 		return 0, io.EOF
 	}
 	return n, nil

@@ -104,7 +104,8 @@ func textField(n protowire.Number) uint64   { return protowire.EncodeTag(n, prot
 func nextField(b []byte) (f field, rest []byte, err error) {
 	number, kind, n := protowire.ConsumeTag(b)
 	if n > 0 {
-		switch f.tag, b = protowire.EncodeTag(number, kind), b[n:]; kind {
+		f.tag, b = protowire.EncodeTag(number, kind), b[n:]
+		switch kind {
 		case protowire.VarintType:
 			f.number, n = protowire.ConsumeVarint(b)
 		case protowire.BytesType:

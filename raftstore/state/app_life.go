@@ -94,7 +94,8 @@ func (v *View) SpansOf(t *Token, name api.AppName) (spans Spans) {
 // bindToken lets the names of a new token mean the apps that have them now. A name that is not in use, not even by a
 // deleted app, means the first app that gets it.
 func (c *change) bindToken(t *Token) {
-	if t.Lives = nil; c.Format() < FormatApart {
+	t.Lives = nil
+	if c.Format() < FormatApart {
 		return
 	}
 	for _, name := range t.Apps {

@@ -73,7 +73,8 @@ func (e ExpireApp) Mark(a *api.App) (event, object, message string) {
 		return "", "", ""
 	}
 	a.EndNoted = false
-	if a.Expires = e.At; e.At.IsZero() {
+	a.Expires = e.At
+	if e.At.IsZero() {
 		return "app.expires", string(a.Name), "never"
 	}
 	return "app.expires", string(a.Name), "at " + e.At.UTC().Format(time.RFC3339)

@@ -50,7 +50,8 @@ func (c *change) resumeApp(cmd ResumeApp) *api.Error {
 	}
 	name, before := pausedName(a.Name, cmd.Service), len(a.Pauses.All())
 	left := otherPauses(a.Pauses, cmd.Service)
-	if a.Pauses = &left; cmd.Service == "" || len(left) == 0 {
+	a.Pauses = &left
+	if cmd.Service == "" || len(left) == 0 {
 		a.Pauses = nil
 	}
 	if len(a.Pauses.All()) == before {

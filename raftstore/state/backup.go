@@ -99,7 +99,8 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 	if a.Deleting {
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
-	if c.Format() >= FormatOperations && b.Digest != "" && (!again || old.Digest == "" && old.Status != api.BackupRunning) {
+	gone := !again || old.Digest == "" && old.Status != api.BackupRunning
+	if c.Format() >= FormatOperations && b.Digest != "" && gone {
 		return api.Errorf(api.CodeConflict, "backup %s was cancelled or deleted", b.ID)
 	}
 	for _, other := range c.Backups(b.App, b.Resource.Service()) {
@@ -118,7 +119,8 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 func (c *change) dropBackup(app api.AppName, id api.BackupID) *api.Error {
 	var known []string
 	for _, b := range c.Backups(app, "") {
-		if known = append(known, string(b.ID)); b.ID != id {
+		known = append(known, string(b.ID))
+		if b.ID != id {
 			continue
 		}
 		if b.Status == api.BackupRunning {

@@ -212,7 +212,8 @@ func (c *change) applyToCertificates(cmd Command) *api.Error {
 		return c.setChallenges(cmd)
 	case PutOrder:
 		return c.changeRequested(cmd.Host, func(r *Certificate) {
-			if r.Order = &cmd.Order; c.NewToCA(r) && c.Format() >= FormatDomains {
+			r.Order = &cmd.Order
+			if c.NewToCA(r) && c.Format() >= FormatDomains {
 				r.Ordered = c.at
 			}
 		})
@@ -277,7 +278,8 @@ func (c *change) failCertificate(cmd FailCertificate) *api.Error {
 		if cmd.Problem != r.Problem && !expected {
 			c.event("certificate.failed", "", r.ID, cmd.Problem)
 		}
-		if r.Problem, r.Next = cutMessage(cmd.Problem), cmd.Next; cmd.Asked {
+		r.Problem, r.Next = cutMessage(cmd.Problem), cmd.Next
+		if cmd.Asked {
 			r.Failures++
 		}
 		if cmd.Ended {

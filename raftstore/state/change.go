@@ -29,7 +29,8 @@ type change struct {
 // beginView starts to change a view. Changes with the same number, tx, write to the same copies of tables, so nobody
 // may read the views between them.
 func (c *change) beginView(from *View, index, tx uint64) {
-	if c.View = *from; from.tx != tx {
+	c.View = *from
+	if from.tx != tx {
 		c.written = nil
 	}
 	c.index, c.tx = index, tx

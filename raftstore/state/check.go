@@ -65,7 +65,8 @@ func (c *checker) process(p *api.Process) {
 	}
 	c.slots[k] = p.ID
 	key := tallyKey(k.key, k.release)
-	if c.tallied[key]++; !c.v.tallyOf(key).has(p.Slot) {
+	c.tallied[key]++
+	if !c.v.tallyOf(key).has(p.Slot) {
 		c.say("slot %d of %s in release %s is taken, the tally has it free", p.Slot, k.key, k.release)
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"slipway/api"
 )
 
-// Clone is the operation that makes an app like another one. It stays for a while after its end, also if the app is gone.
+// Clone is the operation that makes an app like another one. It stays for a while after its end, also if the app is
+// gone.
 type Clone struct {
 	ID     api.OperationID `json:"id"`
 	App    api.AppName     `json:"app"`

@@ -59,7 +59,8 @@ func (v *View) checkConsoleHost(hosts ...string) *api.Error {
 
 func (c *change) publishConsole(cmd PublishConsole) *api.Error {
 	before, rack := c.rack, c.rack
-	if rack.Console = cmd.Name; rack == before {
+	rack.Console = cmd.Name
+	if rack == before {
 		return nil
 	}
 	if rack.Console == "" {

@@ -28,7 +28,8 @@ var rackOwner = groupName{}
 
 // namesOf returns the owner and the series of an event.
 func namesOf(e *api.Event, byUser bool) (owner, series groupName) {
-	if owner.name = string(e.App); byUser {
+	owner.name = string(e.App)
+	if byUser {
 		owner.name = e.Actor
 	}
 	return owner, groupName{string(e.App), e.Type}

@@ -126,7 +126,8 @@ func (c *change) raiseFormat(cmd RaiseFormat) *api.Error {
 	c.event("rack.format", "", c.Rack().Name,
 		fmt.Sprintf("from format %d to %d: programs that read less cannot take part any more", c.Format(), cmd.To))
 	before := c.Format()
-	if c.saveFormat(cmd.To); before < FormatHosts {
+	c.saveFormat(cmd.To)
+	if before < FormatHosts {
 		c.assignHosts()
 	}
 	if before < FormatVolumes && cmd.To >= FormatVolumes {

@@ -92,7 +92,8 @@ func (cmd StartGitRun) changeGit(c *change) *api.Error {
 		return api.Errorf(api.CodeConflict, "app %s has got another run meanwhile", old.App)
 	}
 	g, r := *old, cmd.Run
-	if g.Runs++; r.Pull == 0 && r.Branch == g.Branch {
+	g.Runs++
+	if r.Pull == 0 && r.Branch == g.Branch {
 		g.Head, g.Changed = r.Commit, c.Index()
 	}
 	r.Number, r.Created = g.Runs, c.at

@@ -88,7 +88,8 @@ func (c *change) checkIsolation(closes bool) *api.Error {
 	if len(nodes) == 0 {
 		return nil
 	}
-	if slices.Sort(nodes); len(nodes) > namedMax {
+	slices.Sort(nodes)
+	if len(nodes) > namedMax {
 		nodes = append(nodes[:namedMax], fmt.Sprintf("and %d more", len(nodes)-namedMax))
 	}
 	return api.Errorf(api.CodeConflict,

@@ -233,7 +233,8 @@ func (c *change) eraseJob(j *Job) {
 // in one entry of the log, and they share one copy.
 func (c *change) ownJob(id api.JobID) *Job {
 	j, _ := c.Job(id)
-	if c.wrote = true; j.tx != c.tx {
+	c.wrote = true
+	if j.tx != c.tx {
 		j = new(*j)
 		j.tx, j.ownsLists, j.ownsTried = c.tx, false, false
 		put(c, &c.jobs, string(id), j)

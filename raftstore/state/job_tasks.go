@@ -109,7 +109,8 @@ func (c *change) startTask(j *Job, q *api.Queue, on api.Assign) string {
 	c.list(p, false)
 	c.reserve(p, 1)
 	j.Counts.Running++
-	if j.Status, j.Moved = api.JobRunning, c.at; j.Started.IsZero() {
+	j.Status, j.Moved = api.JobRunning, c.at
+	if j.Started.IsZero() {
 		j.Started = c.at
 	}
 	return ""
@@ -223,7 +224,8 @@ func (j *Job) runAgain(a Again) {
 func (c *change) failTask(j *Job, p *api.Process, unknown bool) {
 	j.ownLists()
 	j.Failed.Add(p.Run.Index)
-	if j.Counts.Failed++; len(j.Failures) < failuresMax {
+	j.Counts.Failed++
+	if len(j.Failures) < failuresMax {
 		f := failureOf(p, unknown)
 		if c.Format() >= FormatOperations {
 			f.Node = c.NodeName(p.Node)
@@ -275,7 +277,8 @@ func (c *change) drainTasks(n *api.Node) {
 		next := *p
 		next.Run = new(*p.Run)
 		next.Run.Task = new(*p.Run.Task)
-		if next.Run.Task.Leave = (time.Time{}); n.Draining {
+		next.Run.Task.Leave = time.Time{}
+		if n.Draining {
 			next.Run.Task.Leave = c.at.Add(j.Spec.Drain)
 		}
 		c.replaceProcess(p, &next)

@@ -163,7 +163,8 @@ func (cmd LogInPerson) changeLogins(c *change) *api.Error {
 	p.Token, t.Expires = t.ID, c.at.Add(ClaimsLife)
 	c.regrant(p, t)
 	pass := cmd.Pass
-	if pass.Token = t.ID; pass.Device != "" {
+	pass.Token = t.ID
+	if pass.Device != "" {
 		put(c, &c.devices, pass.ID, new(c.at))
 	}
 	stored, _ := c.Token(t.ID)

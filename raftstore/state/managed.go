@@ -303,11 +303,13 @@ func (m MoveResource) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
 	if m.From != m.To || m.NoSnapshot {
 		one.Since, one.Problem, one.Reason, one.ProblemSince, one.Asked = at, "", "", time.Time{}, time.Time{}
 	}
-	if one.Phase = m.To; m.Asks {
+	one.Phase = m.To
+	if m.Asks {
 		one.Asked, one.Accepted = at, false
 	}
 	if len(m.Options) > 0 {
-		if one.Options = maps.Clone(one.Options); m.To == managed.Creating {
+		one.Options = maps.Clone(one.Options)
+		if m.To == managed.Creating {
 			one.Options = nil
 		}
 		if one.Options == nil {
@@ -384,7 +386,8 @@ func (n NoteResource) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
 	if n.Problem != "" && !one.Has(n.Problem) {
 		e.Type, e.Object, e.Message = "resource.problem", string(one.Name), n.Problem
 	}
-	if one.Accepted = one.Accepted || n.Accepted; n.Problem == "" {
+	one.Accepted = one.Accepted || n.Accepted
+	if n.Problem == "" {
 		one.ProblemSince = time.Time{}
 	} else if one.Problem == "" {
 		one.ProblemSince = at

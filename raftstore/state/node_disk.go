@@ -38,14 +38,16 @@ func sameState(a, b api.OversizedVolume) bool {
 // Apply changes a copy of the node. It returns the events, with their type, app, object and message.
 func (r ReportDisk) Apply(n *api.Node, at time.Time) (events []api.Event) {
 	old := n.Disk
-	if n.Disk = nil; r.Disk == nil {
+	n.Disk = nil
+	if r.Disk == nil {
 		return nil
 	}
 	if old == nil {
 		old = &api.Disk{Level: api.DiskFine, Since: at}
 	}
 	d := *r.Disk
-	if d.Since = old.Since; d.Level != old.Level {
+	d.Since = old.Since
+	if d.Level != old.Level {
 		d.Since = at
 		events = append(events, diskEvent(n, &d))
 	}

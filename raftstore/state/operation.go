@@ -98,8 +98,8 @@ func Claiming(r *api.VolumeRecord) bool {
 	return !CourseOf(r).Claimed.IsZero() && r.Paused() == "" && !r.Isolated()
 }
 
-// NoPause returns what must end before the change in progress stops the copies on a record; nil for nothing. A move also
-// waits for the tasks that give way on its new node, or its pause would last until they have.
+// NoPause returns what must end before the change in progress stops the copies on a record; nil for nothing. A move
+// also waits for the tasks that give way on its new node, or its pause would last until they have.
 func (v *View) NoPause(r *api.VolumeRecord) *api.Blocker {
 	if b := v.Blocker(ChangeOf(r), r); b != nil || !r.Moving() || r.Move.Switch || v.format < FormatOperations {
 		return b
@@ -213,8 +213,8 @@ func (cmd CancelOperation) changeOperation(c *change) *api.Error {
 		"operation %s has ended, or its data are in use already; see: slipway operations --all -a %s", cmd.Operation, cmd.App)
 }
 
-// endChangesOf ends the restores, upgrades and moves of an app that is being deleted. So it comes back with the data that
-// it had.
+// endChangesOf ends the restores, upgrades and moves of an app that is being deleted. So it comes back with the data
+// that it had.
 func (c *change) endChangesOf(app api.AppName) {
 	if c.Format() < FormatOperations {
 		return
@@ -240,8 +240,8 @@ func tooLate(id api.OperationID, why string) *api.Error {
 	return api.Errorf(api.CodeConflict, "operation %s cannot be cancelled any more: %s; it ends in a moment", id, why)
 }
 
-// cancelBackup ends a backup, or all parts of one of the whole app. A dump that is complete stays, without its proof. It
-// reports whether there was any.
+// cancelBackup ends a backup, or all parts of one of the whole app. A dump that is complete stays, without its proof.
+// It reports whether there was any.
 func (c *change) cancelBackup(app api.AppName, id api.BackupID, why string) (found bool) {
 	is := func(own api.BackupID, set *api.BackupSet) bool { return own == id || set != nil && set.ID == id }
 	for _, known := range slices.Collect(c.BackupsOpen()) {

@@ -57,7 +57,8 @@ func (cmd SetPipeline) changeGates(c *change) *api.Error {
 		return err
 	}
 	p := cmd.Pipeline
-	if p.Freeze, p.FromCreated, p.Seen = nil, (time.Time{}), (time.Time{}); a.Pipeline != nil {
+	p.Freeze, p.FromCreated, p.Seen = nil, (time.Time{}), (time.Time{})
+	if a.Pipeline != nil {
 		p.Freeze = a.Pipeline.Freeze
 	}
 	if p.From != "" {
@@ -107,7 +108,8 @@ func (cmd FreezeApp) changeGates(c *change) *api.Error {
 
 // savePipeline stores an app with a pipeline, or without one if that has no gate.
 func (c *change) savePipeline(a api.App, p api.Pipeline) *api.Error {
-	if a.Pipeline = nil; p.From != "" || p.Approval || p.Freeze != nil {
+	a.Pipeline = nil
+	if p.From != "" || p.Approval || p.Freeze != nil {
 		a.Pipeline = &p
 	}
 	if a.Pipeline != nil && (a.Deleting || !a.Expires.IsZero()) {

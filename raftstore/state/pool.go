@@ -208,7 +208,8 @@ func (m MoveMachine) Apply(f *Fleet, r fleetRack, at time.Time) (event, object, 
 	if known && m.From.Coming() && m.From != pools.Wanted && m.To != pools.Removing && m.To != m.From {
 		f.Slowest = max(f.Slowest, at.Sub(one.Since))
 	}
-	if one.Phase, one.Reason = m.To, m.Reason; m.From != m.To {
+	one.Phase, one.Reason = m.To, m.Reason
+	if m.From != m.To {
 		one.Since, one.Problem = at, ""
 	}
 	switch m.To {
@@ -265,7 +266,8 @@ func (n NoteProblem) Apply(f *Fleet, _ fleetRack, _ time.Time) (event, object, m
 	if *problem == n.Problem {
 		return "", "", "", nil
 	}
-	if *problem = n.Problem; n.Problem == "" {
+	*problem = n.Problem
+	if n.Problem == "" {
 		return "provider.recovered", object, "", nil
 	}
 	return "provider.failed", object, n.Problem, nil

@@ -176,7 +176,8 @@ func (cmd PutPull) changeGit(c *change) *api.Error {
 			p.Opened = c.at
 		}
 	}
-	if p.PullRequest, p.Closed = cmd.Pull, (time.Time{}); cmd.Closed {
+	p.PullRequest, p.Closed = cmd.Pull, (time.Time{})
+	if cmd.Closed {
 		p.Closed = c.at
 	}
 	c.savePull(p)

@@ -53,7 +53,8 @@ func (t *tally) add(slot, sign int) {
 		t.slots = append(t.slots, 0)
 	}
 	bit := uint64(1) << (slot % 64)
-	if t.count += sign; sign > 0 {
+	t.count += sign
+	if sign > 0 {
 		t.slots[slot/64] |= bit
 	} else {
 		t.slots[slot/64] &^= bit

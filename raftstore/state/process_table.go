@@ -167,7 +167,8 @@ func (c *change) replaceProcess(old, p *api.Process) {
 func (c *change) eraseProcess(p *api.Process) {
 	c.ownProcesses().Drop(p.ID)
 	of := c.ownService(p.Key())
-	if of.Drop(p.ID); of.Len() == 0 {
+	of.Drop(p.ID)
+	if of.Len() == 0 {
 		drop(c, &c.processesOf, p.Key().String())
 		delete(c.written, p.Key())
 	}

@@ -247,7 +247,8 @@ func (c *change) createProposal(a *api.App, p Proposal) *api.Error {
 	c.saveProposal(p)
 	c.value = string(p.ID)
 	c.event("proposal.created", a.Name, string(p.ID), p.Summary)
-	if p.Gates = c.Gates(&p, c.at); p.Closed(api.GateApproval) && p.Problem == "" {
+	p.Gates = c.Gates(&p, c.at)
+	if p.Closed(api.GateApproval) && p.Problem == "" {
 		c.noteProposal(&p)
 	}
 	return nil

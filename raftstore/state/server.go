@@ -31,7 +31,8 @@ func (c *change) putServer(cmd PutServer) *api.Error {
 	}
 	s.Leader, s.Voter, s.Status, s.Contact = false, false, "", time.Time{}
 	old, known := c.Server(s.ID)
-	if s.Joined = c.at; known {
+	s.Joined = c.at
+	if known {
 		s.Joined = old.Joined
 	}
 	for other := range c.Servers() {

@@ -140,7 +140,8 @@ func (c *change) autoscale(cmd Autoscale) *api.Error {
 	}
 	before, reason := s.Auto, cmd.Reason
 	s.Auto = &api.AutoCount{Count: cmd.Count, Reason: cmd.Reason, At: c.at}
-	if c.capCopies(&s); s.Auto.Quota != "" {
+	c.capCopies(&s)
+	if s.Auto.Quota != "" {
 		reason += "; " + s.Auto.Quota
 	}
 	c.saveService(s)

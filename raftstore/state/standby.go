@@ -229,7 +229,8 @@ func (cmd DropStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 func (c *change) dismiss(r *api.VolumeRecord, number int32, keep bool, reason string) {
 	g := r.Standby(number).Generation
 	c.retireOn(r, g, reason)
-	if g.Until, g.Unfinished = c.at, !keep; keep {
+	g.Until, g.Unfinished = c.at, !keep
+	if keep {
 		g.Until = c.at.Add(api.KeptGeneration)
 	}
 	r.Older = append(r.Older, g)

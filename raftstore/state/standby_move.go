@@ -14,7 +14,8 @@ import (
 func (v *View) switchTarget(r *api.VolumeRecord, node api.NodeID) (found api.NodeID) {
 	for _, s := range r.Standbys {
 		if n, ok := v.Node(s.Node); ok && n.Eligible() && (node == "" || node == s.Node) {
-			if found = s.Node; s.Status == api.StandbySync {
+			found = s.Node
+			if s.Status == api.StandbySync {
 				break
 			}
 		}

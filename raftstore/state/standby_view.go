@@ -110,7 +110,8 @@ func LastWords(p *api.Process) string {
 // CopiesOf describes the copies of a database; nil if it has no standbys and should have none.
 func (v *View) CopiesOf(r *api.VolumeRecord) *api.CopiesInfo {
 	info := &api.CopiesInfo{Wanted: v.CopiesWanted(r), Standbys: []api.StandbyInfo{}, Why: v.WhyUnsafe(r)}
-	if info.Safe = info.Why == ""; info.Wanted < 2 && len(r.Standbys) == 0 {
+	info.Safe = info.Why == ""
+	if info.Wanted < 2 && len(r.Standbys) == 0 {
 		return nil
 	}
 	if f := v.ForgottenOf(r); f != nil && f.Newest != nil {

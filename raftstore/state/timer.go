@@ -258,7 +258,8 @@ func (c *change) runTimer(cmd RunTimer) *api.Error {
 		}
 	}
 	next := *t
-	if next.Next = cmd.Next; cmd.Next.IsZero() {
+	next.Next = cmd.Next
+	if cmd.Next.IsZero() {
 		next.Next = Never
 	}
 	switch {

@@ -273,7 +273,8 @@ func (c *change) placeOnVolumes(p *api.Process) (reason string) {
 			reason = "its volume is on node " + r.Current.NodeName
 		}
 	}
-	if p.Generation = free; free != 0 || reason == "" {
+	p.Generation = free
+	if free != 0 || reason == "" {
 		return c.placedApart(p, spec)
 	}
 	return reason

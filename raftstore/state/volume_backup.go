@@ -136,7 +136,8 @@ func (c *change) beginVolumeBackup(cmd BeginVolumeBackup) *api.Error {
 	if cmd.Deployment != "" {
 		b.Deployment, b.Down = cmd.Deployment, !c.servesActive(&r)
 	}
-	if r.Backups = slices.Insert(r.Backups, 0, b); c.at.After(r.BackedUp) {
+	r.Backups = slices.Insert(r.Backups, 0, b)
+	if c.at.After(r.BackedUp) {
 		r.BackedUp = c.at
 	}
 	c.saveVolume(r)

@@ -68,7 +68,8 @@ func (v *View) wayBack(r *api.VolumeRecord) (command, backup string) {
 	if command, made := v.filesBack(r); command != "" {
 		return command, "the last backup is from " + made.UTC().Format("2006-01-02 15:04") + " UTC"
 	}
-	if backup = "there is no backup"; !deployed {
+	backup = "there is no backup"
+	if !deployed {
 		backup = "it is not in the manifest any more"
 	}
 	return fmt.Sprintf("slipway volumes give-up %s -a %s", v.VolumeName(r), r.App), backup

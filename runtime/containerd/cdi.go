@@ -49,7 +49,8 @@ func cdiNames(cache *cdi.Cache, spec *runtime.Spec) (names []string) {
 		d := cache.GetDevice(name)
 		var brings []string
 		for i, node := range slices.Concat(d.ContainerEdits.DeviceNodes, d.GetSpec().ContainerEdits.DeviceNodes) {
-			if brings = append(brings, resolved(cmp.Or(node.HostPath, node.Path))); i < len(d.ContainerEdits.DeviceNodes) {
+			brings = append(brings, resolved(cmp.Or(node.HostPath, node.Path)))
+			if i < len(d.ContainerEdits.DeviceNodes) {
 				nodes[name] = brings
 			}
 		}

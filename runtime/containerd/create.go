@@ -78,7 +78,8 @@ func (e *Engine) create(ctx context.Context, s runtime.Spec, program string) (er
 	if err := e.keepExit(ctx, s.ID); err != nil {
 		return err
 	}
-	if connecting.Wait(); unconnected != nil {
+	connecting.Wait()
+	if unconnected != nil {
 		return unconnected
 	}
 	if err := e.newContainer(ctx, &s, image, program); err != nil {

@@ -100,7 +100,8 @@ func ownOOMScore(_ context.Context, _ oci.Client, _ *containers.Container, o *oc
 // terminal allocates a terminal if the spec requests one.
 func terminal(s *runtime.Spec) oci.SpecOpts {
 	return func(_ context.Context, _ oci.Client, _ *containers.Container, o *oci.Spec) error {
-		if o.Process.Terminal = s.TTY; s.TTY {
+		o.Process.Terminal = s.TTY
+		if s.TTY {
 			o.Process.ConsoleSize = &specs.Box{Width: uint(s.Size.Cols), Height: uint(s.Size.Rows)}
 		}
 		return nil

@@ -110,7 +110,8 @@ func hostileFiles(l *testCase) {
 		"passwd, a folder":  {Files: []File{{Name: "etc/passwd/", Text: ""}}},
 		"passwd of garbage": {Files: []File{{Name: "etc/passwd", Text: "app\x00:x:0:0\n:::::\napp:x:-5:0::/:\n"}}},
 	} {
-		if i.User = "app"; name == "huge group" {
+		i.User = "app"
+		if name == "huge group" {
 			i.User = "root"
 		}
 		l.refused(name, i)

@@ -50,7 +50,8 @@ func (r *Runner) ask(ctx context.Context, before map[alerts.Question]alerts.Stre
 	streaks := map[alerts.Question]alerts.Streak{}
 	for i, q := range questions {
 		streak, cmd := alerts.Judge(r.Store.View(), q, before[q], answers[i], r.Now())
-		if streaks[q] = streak; cmd != nil {
+		streaks[q] = streak
+		if cmd != nil {
 			cmds = append(cmds, cmd)
 		}
 	}

@@ -107,18 +107,22 @@ func (p *postman) deliver(ctx context.Context, k api.ChannelKey, r *round) error
 // judge sets the time of the next attempt, and returns what to store about this one; nil if it is no news.
 func (r *round) judge(c *state.Channel, m *api.Message, err error, now time.Time) *state.NoteDelivery {
 	note := &state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version, Message: m.ID}
-	if r.failed = err != nil; err == nil {
-		if r.failures, r.objections = 0, 0; m.ID == "" && c.Problem == "" {
+	r.failed = err != nil
+	if err == nil {
+		r.failures, r.objections = 0, 0
+		if m.ID == "" && c.Problem == "" {
 			return nil
 		}
 		return note
 	}
 	wait := min(alerts.Every<<min(r.failures, 10), retryMax)
-	if r.failures++; c.Kind == api.ChannelHeartbeat {
+	r.failures++
+	if c.Kind == api.ChannelHeartbeat {
 		wait = min(wait, beatEvery)
 	}
 	if refusal, ok := errors.AsType[*channels.Refusal](err); ok {
-		if wait = max(wait, refusal.Wait); refusal.Final {
+		wait = max(wait, refusal.Wait)
+		if refusal.Final {
 			r.objections++
 		}
 	}

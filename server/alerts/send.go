@@ -108,7 +108,8 @@ func guard(v *state.View) (*channels.Guard, error) {
 	for n := range v.Nodes() {
 		add(n.Addr, n.Subnet)
 	}
-	if add(v.Rack().Network); v.Rack().Network == "" { // one machine, which has chosen the network itself
+	add(v.Rack().Network)
+	if v.Rack().Network == "" { // one machine, which has chosen the network itself
 		for p := range v.Processes() {
 			add(p.Observed.Addr)
 		}

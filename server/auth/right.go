@@ -212,7 +212,7 @@ func runRules() map[string]rule {
 		control + "UseCertificate": deploy,
 		control + "Restart":        deploy,
 
-		control + "BeginRestore":    deploy,                                 // and access to the app that has the backup, see there
+		control + "BeginRestore":    deploy,                                 // and access to the other app, see there
 		control + "BeginClone":      {right: RightDeploy, createsApp: true}, // and access to the origin, see there
 		control + "ListOperations":  {right: RightRead, allApps: true},
 		control + "GetOperation":    {right: RightRead, allApps: true},

@@ -166,7 +166,8 @@ func (g *Guard) browser(v *state.View, p *state.Pass) (Identity, error) {
 		return Identity{}, api.Errorf(api.CodeDenied, "the login that has let this browser in has ended")
 	}
 	who, err := g.owner(t)
-	if who.Pass = p.ID; p.Link {
+	who.Pass = p.ID
+	if p.Link {
 		who.Role = RoleLink
 	}
 	return who, err

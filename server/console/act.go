@@ -137,7 +137,8 @@ func (l *call) try(a action) (t try) {
 		if t.err = api.CheckReason(l.field("reason")); t.err == nil {
 			l.Context = client.WithReason(l.Context, l.field("reason"))
 			t.outcome, t.err = f.do()
-			if t.done = t.err == nil; !unsure(t.err) {
+			t.done = t.err == nil
+			if !unsure(t.err) {
 				f.Number = "" // with the same request IDs, the rack would repeat its answer
 			}
 		}
@@ -174,7 +175,8 @@ func (c *Console) answer(w http.ResponseWriter, l *call, t try) {
 	o.To = cmp.Or(o.To, f.Back)
 	switch {
 	case t.err != nil:
-		if f.Problem = t.err.Error(); unsure(t.err) {
+		f.Problem = t.err.Error()
+		if unsure(t.err) {
 			f.Problem += "\nThe change may have been made. If you send the form again, it is not made twice."
 		}
 		c.showForm(w, l, &f, c.statusOf(l, t.err))

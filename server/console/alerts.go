@@ -94,7 +94,8 @@ func askTestChannel(l *call) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.Says = fmt.Sprintf("Sends one message to %s now.", c.To); c.Kind == api.ChannelPagerDuty {
+	f.Says = fmt.Sprintf("Sends one message to %s now.", c.To)
+	if c.Kind == api.ChannelPagerDuty {
 		f.Warnings = []string{"PagerDuty gets an alert, and then its end. It may wake somebody."}
 	}
 	f.do = func() (outcome, error) {

@@ -62,7 +62,8 @@ func showData(l *call) (*page, error) {
 	busy := slices.ContainsFunc(backups, func(b api.Backup) bool { return b.Status == api.BackupRunning })
 	for i := range records {
 		r := &records[i]
-		if busy = busy || r.Restoring() || r.BackingUp() != nil; r.Resource == "" {
+		busy = busy || r.Restoring() || r.BackingUp() != nil
+		if r.Resource == "" {
 			data.Volumes = append(data.Volumes, volumeRow{r, sizesOf(r, sizes)})
 		}
 	}

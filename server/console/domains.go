@@ -46,7 +46,8 @@ func showDomains(l *call) (*page, error) {
 		checked, err := slowly(l, basis(data.Domains), func(ctx context.Context) ([]api.Domain, error) {
 			return l.rack.FindDomains(ctx, l.app(), hosts...)
 		})
-		if data.Late = errors.Is(err, errLate); err == nil {
+		data.Late = errors.Is(err, errLate)
+		if err == nil {
 			data.Domains = checked
 		} else if !data.Late {
 			data.Problem = err.Error()

@@ -199,7 +199,8 @@ func outline(points []api.MetricsPoint, from, to time.Time, step time.Duration, 
 			end(lastX)
 			command, start = "M", x
 		}
-		if fmt.Fprintf(&b, "%s%.1f %.1f", command, x, y); command == "M" {
+		fmt.Fprintf(&b, "%s%.1f %.1f", command, x, y)
+		if command == "M" {
 			b.WriteString("h0") // a single value is a dot
 		}
 		fmt.Fprintf(&under, "%s%.1f %.1f", command, x, y)

@@ -147,7 +147,8 @@ func showLogs(l *call) (*page, error) {
 		lines, err = slowly(l, "", last)
 	}
 	late := errors.Is(err, errLate)
-	if p.Position = position(lines, l.now); late {
+	p.Position = position(lines, l.now)
+	if late {
 		lines, p.Position, err = nil, noLines, nil
 	}
 	data := l.logsPage(&search, services, lines)
@@ -178,8 +179,10 @@ func (l *call) logsPage(s *logSearch, services []api.ServiceInfo, lines []api.Lo
 		Last:     field{Options: logSpans, Value: l.query("last")},
 		Zone:     field{Options: zoneOptions(s.zone), Value: s.zone.String()},
 		Download: l.at("logs/download") + "?" + values.Encode()}
-	if values.Del("last"); !q.Since.IsZero() {
-		if values.Set("since", q.Since.UTC().Format(time.RFC3339Nano)); p.Last.Value == "" {
+	values.Del("last")
+	if !q.Since.IsZero() {
+		values.Set("since", q.Since.UTC().Format(time.RFC3339Nano))
+		if p.Last.Value == "" {
 			p.Since = q.Since.In(s.zone).Format(inputTime)
 		}
 	}

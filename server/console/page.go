@@ -54,7 +54,8 @@ func digest(html string) string {
 		var b strings.Builder
 		for {
 			head, tag, found := strings.Cut(html, v.before)
-			if b.WriteString(head); !found {
+			b.WriteString(head)
+			if !found {
 				break
 			}
 			stays, text, _ := strings.Cut(tag, v.open)

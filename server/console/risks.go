@@ -59,7 +59,8 @@ func riskOf(r *api.Risk) riskRow {
 	}
 	slices.SortStableFunc(items, func(a, b item) int { return cmp.Compare(a.Tone, b.Tone) }) // bad is before warn
 	row := riskRow{Risk: *r, Tone: "well"}
-	if row.Items, row.More = first(items, riskItems); len(items) > 0 {
+	row.Items, row.More = first(items, riskItems)
+	if len(items) > 0 {
 		row.Tone = items[0].Tone
 	}
 	return row

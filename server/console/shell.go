@@ -145,7 +145,7 @@ func (l *call) ended(process api.ProcessID, code int, err error) ending {
 			if p, failed := l.rack.Process(ctx, l.app(), process); failed == nil && !p.Ended.IsZero() {
 				return l.gone(&p)
 			}
-			pause(ctx, endMax/20)
+			sleep(ctx, endMax/20)
 		}
 	}
 	if err != nil {

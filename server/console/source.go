@@ -133,7 +133,8 @@ func (d *deploy) read(set map[string]string) (*Source, error) {
 		return nil, api.Errorf(api.CodeConflict, "this server reads no sources; use: slipway deploy -a %s", d.name)
 	}
 	earlier := func() (_ string, env map[string]string, err error) {
-		if env = map[string]string{}; d.release.ID != noRelease {
+		env = map[string]string{}
+		if d.release.ID != noRelease {
 			env, _, err = d.rack.Env(client.WithReason(d, "to read a Compose file"), d.name, string(d.release.ID))
 		}
 		if err != nil {
@@ -161,7 +162,8 @@ func (d *deploy) build(src *Source, set map[string]string) (o outcome, err error
 		if err != nil {
 			return o, err
 		}
-		if d.release = made; !d.create {
+		d.release = made
+		if !d.create {
 			d.form.Basis = string(made.ID)
 		}
 	}

@@ -140,7 +140,7 @@ func (c *Console) changes(l *call, v view, out *eventStream, has string) error {
 
 // wait waits for a change, or for some seconds. It returns false if the browser has left.
 func wait(ctx context.Context, wake <-chan struct{}, least, most time.Duration) bool {
-	if !pause(ctx, least) { // what happens together is shown together
+	if !sleep(ctx, least) { // what happens together is shown together
 		return false
 	}
 	select {
@@ -152,8 +152,8 @@ func wait(ctx context.Context, wake <-chan struct{}, least, most time.Duration) 
 	return true
 }
 
-// pause waits. It returns false if the browser has left.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits. It returns false if the browser has left.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true

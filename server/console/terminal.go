@@ -130,7 +130,7 @@ func (t *terminal) take(kind websocket.MessageType, message []byte) error {
 // ask calls gone when the browser does not answer any more. The questions also keep proxies from closing a quiet
 // connection.
 func (t *terminal) ask(gone context.CancelCauseFunc) {
-	for pause(t.ctx, aliveEvery) {
+	for sleep(t.ctx, aliveEvery) {
 		ctx, cancel := context.WithTimeout(t.ctx, aliveMax)
 		err := t.conn.Ping(ctx)
 		cancel()

@@ -85,7 +85,8 @@ func (l *call) variablesForm(f *form, app *api.AppInfo, r *api.ReleaseInfo, chan
 	}
 	f.do = func() (outcome, error) {
 		c, deploy := change(), runs && !l.also()
-		if c.IfRelease = string(r.ID); !deploy {
+		c.IfRelease = string(r.ID)
+		if !deploy {
 			c.Parent = client.NewestRelease
 		}
 		made, err := l.rack.SetEnv(l, l.app(), c)

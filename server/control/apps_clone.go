@@ -65,7 +65,9 @@ func (s *Server) newClone(
 }
 
 // fillCopy gives a new app the environment of a release, and its build with the images. call is the request ID.
-func (s *Server) fillCopy(ctx context.Context, app api.AppName, release *api.Release, call string) (api.BuildID, error) {
+func (s *Server) fillCopy(
+	ctx context.Context, app api.AppName, release *api.Release, call string,
+) (api.BuildID, error) {
 	v := s.cfg.Store.View()
 	build, ok := v.Build(release.Build)
 	if !ok {
@@ -80,7 +82,8 @@ func (s *Server) fillCopy(ctx context.Context, app api.AppName, release *api.Rel
 		return "", err
 	}
 	if len(env) > 0 {
-		if _, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: env, Replace: true, RequestId: call}); err != nil {
+		_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: env, Replace: true, RequestId: call})
+		if err != nil {
 			return "", pb.FromError(err)
 		}
 	}

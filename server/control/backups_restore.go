@@ -92,7 +92,8 @@ func (s *Server) databaseRestore(
 	if err != nil {
 		return nil, err
 	}
-	return &state.BeginRestore{Key: api.ServiceKey{App: b.App, Service: spec.Name}, Backup: b.ID, Suffix: ids.Suffix()}, nil
+	key := api.ServiceKey{App: b.App, Service: spec.Name}
+	return &state.BeginRestore{Key: key, Backup: b.ID, Suffix: ids.Suffix()}, nil
 }
 
 // RestoreBackup replaces the data of a resource with those of a backup, and waits until it runs with them.

@@ -238,7 +238,8 @@ func importConfigs(b *api.Build, files map[string]api.SourceFile, images map[api
 		if _, described := files[c.File]; !described || !c.Template && image.Digest == "" {
 			return api.Errorf(api.CodeInvalid, "the archive does not have the config %.200q; deploy the source instead", c.File)
 		}
-		if image.Platforms = ""; !c.Template {
+		image.Platforms = ""
+		if !c.Template {
 			b.Images[api.ConfigImage(c.File)] = image
 		}
 	}

@@ -39,7 +39,8 @@ func certificatesIn(v *state.View, now time.Time) []api.Certificate {
 	}
 	plan, why := certificates.Next(v, now), map[string]string{}
 	for i, host := range plan.Request {
-		if why[host] = ""; i >= aboutNow {
+		why[host] = ""
+		if i >= aboutNow {
 			why[host] = "waits for its turn"
 		}
 	}

@@ -64,7 +64,8 @@ func domainsIn(v *state.View) []api.Domain {
 	for _, added := range t.Added {
 		for _, host := range added.Hosts {
 			d, first := l.add(host, added.Key)
-			if d.Added = true; first && !routed[added.Key] {
+			d.Added = true
+			if first && !routed[added.Key] {
 				d.Problem = fmt.Sprintf("service %s is gone or internal; add the name again, with another one", added.Key.Service)
 			}
 		}

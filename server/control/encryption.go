@@ -164,7 +164,8 @@ func wireGuardNodes(nodes []*api.Node) []api.WireGuardNode {
 	for _, n := range nodes {
 		one := api.WireGuardNode{ID: n.ID, Name: n.Name, Version: n.Version, Status: n.Status, NAT: translated[n.ID]}
 		w := cmp.Or(n.WireGuard, &api.WireGuard{})
-		switch one.Key, one.Addr = w.Key, w.Addr; {
+		one.Key, one.Addr = w.Key, w.Addr
+		switch {
 		case w.Phase == api.EncryptionOff, w.Problem != "", n.Status == api.NodeDown:
 		case w.Kernel:
 			one.Runs = "kernel"

@@ -146,7 +146,8 @@ func checkGitSettings(set *api.GitSettings) error {
 			return api.Errorf(api.CodeInvalid, "%.100q is not a path inside the repository, such as services/web", name)
 		}
 	}
-	if set.Wait = set.Wait || len(set.Checks) > 0; len(strings.Join(set.Checks, " ")) > remarkMax {
+	set.Wait = set.Wait || len(set.Checks) > 0
+	if len(strings.Join(set.Checks, " ")) > remarkMax {
 		return api.Errorf(api.CodeInvalid, "the names of the checks are longer than %d bytes, the limit", remarkMax)
 	}
 	return cmp.Or(githosts.CheckName(set.Repository), githosts.CheckPaths(set.Paths))

@@ -166,7 +166,8 @@ func (w *whyBuilder) job(j *state.Job) {
 	say := func(at time.Time, format string, args ...any) {
 		w.Causes = append(w.Causes, api.Cause{At: at, Object: string(j.ID), Text: fmt.Sprintf(format, args...)})
 	}
-	if w.Status = string(j.Status); info.Wait.Kind != "" {
+	w.Status = string(j.Status)
+	if info.Wait.Kind != "" {
 		say(time.Time{}, "%d of %d tasks wait: %s", info.Waiting, info.Tasks, info.Wait.Text)
 	}
 	if j.Cause != "" {

@@ -79,7 +79,8 @@ func (s *Server) network(
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if calls = append(calls, report.Calls...); why != "" {
+			calls = append(calls, report.Calls...)
+			if why != "" {
 				behind[v.NodeName(n.ID)] = why
 			}
 			return nil

@@ -27,7 +27,8 @@ func (s *Server) ListNodes(ctx context.Context, _ *pb.ListNodesRequest) (*pb.Doc
 // shown returns a node as the caller may see it: without its proof, and the volumes of other apps.
 func (s *Server) shown(ctx context.Context, stored *api.Node) *api.Node {
 	n := *stored
-	if n.ProofHash = ""; n.Disk != nil {
+	n.ProofHash = ""
+	if n.Disk != nil {
 		n.Disk = new(*n.Disk)
 		n.Disk.Oversized = slices.DeleteFunc(slices.Clone(n.Disk.Oversized), func(v api.OversizedVolume) bool {
 			return !s.cfg.Callers.Visible(ctx, v.App)

@@ -22,7 +22,8 @@ func isPreview(v *state.View, app api.AppName) bool {
 
 // optionsFor is options for the manifest of an app. A preview gets no privileges, and nothing at AWS.
 func (s *Server) optionsFor(app api.AppName, o manifest.Options) manifest.Options {
-	if o = s.options(o); isPreview(s.cfg.Store.View(), app) {
+	o = s.options(o)
+	if isPreview(s.cfg.Store.View(), app) {
 		o.AllowPrivileged, o.AWS = false, false
 	}
 	return o
@@ -37,7 +38,8 @@ func confine(preview *api.PreviewOf, services []api.ServiceSpec) {
 		s.Paths = slices.DeleteFunc(slices.Clone(s.Paths), func(p api.HostPath) bool { return p.Host != "" })
 		s.Allow, s.Priority, s.Canary, s.Rehearse, s.Copies = nil, 1, nil, false, 0
 		replaceShares(s)
-		if s.Backups, s.BackupSchedule = -1, ""; s.Resource != "" {
+		s.Backups, s.BackupSchedule = -1, ""
+		if s.Resource != "" {
 			s.History = -1
 			continue
 		}

@@ -44,7 +44,8 @@ func (s *Server) createProposal(ctx context.Context, r *pb.ProposeRequest, asked
 		return none, err
 	}
 	p := newProposal(a, req, s.otherNames(ctx, v), change)
-	if p.Asked, p.Basis = asked, v.Basis(a, &change); change.Kind == api.ProposeVariables {
+	p.Asked, p.Basis = asked, v.Basis(a, &change)
+	if change.Kind == api.ProposeVariables {
 		if p.Sealed, err = seal(s.secrets.keyring, set, "proposal/"+string(p.ID)); err != nil {
 			return none, err
 		}
@@ -229,7 +230,8 @@ func (s *Server) proposalInfo(ctx context.Context, v *state.View, stored *state.
 	if !p.Private || s.cfg.Callers.CanExec(ctx) {
 		return p
 	}
-	if p.WhatIf, p.Problem = nil, ""; p.Diff != nil {
+	p.WhatIf, p.Problem = nil, ""
+	if p.Diff != nil {
 		p.Diff = new(*p.Diff)
 		p.Diff.Services = []api.ServiceDiff{}
 	}

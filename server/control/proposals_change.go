@@ -255,7 +255,8 @@ func (s *Server) describeOutline(v *state.View, a *api.App, p *state.Proposal, r
 	p.Irreversible = !back && r.Build != running.Build && slices.ContainsFunc(r.Services,
 		func(spec api.ServiceSpec) bool { return len(spec.Hooks) > 0 || spec.Once || spec.InitContainer != nil })
 	if b, ok := v.Build(r.Build); ok {
-		if p.Commit = b.GitSHA; !back && r.Build != running.Build {
+		p.Commit = b.GitSHA
+		if !back && r.Build != running.Build {
 			p.Authors = slices.Concat(p.Authors, []string{b.Author}, b.Authors)
 		}
 	}

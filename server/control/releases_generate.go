@@ -89,7 +89,8 @@ func (s *Server) inherit(r *api.Release, secrets *api.ReleaseSecrets) error {
 	maps.Copy(logins, newest.Logins)
 	for i := range r.Services {
 		name := r.Services[i].Name
-		if delete(logins, name); r.Services[i].OwnLogin {
+		delete(logins, name)
+		if r.Services[i].OwnLogin {
 			logins[name] = secrets.Logins[name]
 		}
 	}

@@ -60,7 +60,8 @@ func volumeNames(r *api.Release) map[placeOfData]string {
 	for i := range r.Services {
 		spec := &r.Services[i]
 		for _, volume := range spec.Volumes {
-			if volume.PerCopy = false; volume.Kept() {
+			volume.PerCopy = false
+			if volume.Kept() {
 				names[placeOfData{spec.Home(), volume.Directory(0)}] = volumeName(spec, volume)
 			}
 		}

@@ -172,7 +172,8 @@ func (s *Server) changeToMove(ctx context.Context, m *move, r *pb.MoveResourceRe
 	}
 	changed := moveAgain(m.now, false)
 	changed.Managed = maps.Clone(changed.Managed)
-	if delete(changed.Managed, m.Name); len(changed.Managed) == 0 {
+	delete(changed.Managed, m.Name)
+	if len(changed.Managed) == 0 {
 		changed.Managed = nil
 	}
 	return s.deployOnceMore(ctx, changed, s.request(ctx, r.GetRequestId()), "moves "+string(m.Name))

@@ -313,7 +313,8 @@ func checkResize(v *state.View, a *api.App, spec *api.ServiceSpec, override *api
 		return nil
 	}
 	next := *svc
-	if next.Override = override.Over(svc.Override); next.Scaled(spec.Scale).Ask == svc.Scaled(spec.Scale).Ask {
+	next.Override = override.Over(svc.Override)
+	if next.Scaled(spec.Scale).Ask == svc.Scaled(spec.Scale).Ask {
 		return nil
 	}
 	if why := steps.NoSuccessor(v, &next, spec, v.TargetRelease(a)); why != "" {

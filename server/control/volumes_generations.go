@@ -19,8 +19,8 @@ import (
 // needGenerations returns an error while volumes have no generations.
 func needGenerations(v *state.View) error { return needFormat(v, state.FormatVolumes) }
 
-// needFormat returns an error while the rack has an older format. It has the code with which an older server answers, so
-// that clients treat both alike.
+// needFormat returns an error while the rack has an older format. It has the code with which an older server answers,
+// so that clients treat both alike.
 func needFormat(v *state.View, format uint32) error {
 	if v.Format() >= format {
 		return nil

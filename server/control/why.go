@@ -79,7 +79,8 @@ func (s *Server) why(v *state.View, a *api.App, id string) (*whyBuilder, error) 
 	}
 	if b, ok := v.Build(api.BuildID(id)); ok && b.App == a.Name {
 		w.build(b)
-		if w.Status = string(b.Status); buildWaitingReason(v, b) != "" {
+		w.Status = string(b.Status)
+		if buildWaitingReason(v, b) != "" {
 			w.Status = "waiting"
 		}
 		return w, nil

@@ -13,7 +13,8 @@ func (w *whyBuilder) once(k api.ServiceKey, spec *api.ServiceSpec) {
 			last = p
 		}
 	}
-	if w.Status = "runs once in each deployment"; last != nil {
+	w.Status = "runs once in each deployment"
+	if last != nil {
 		w.process(last, whyDepth)
 	}
 }

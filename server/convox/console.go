@@ -64,7 +64,8 @@ func readAhead(ctx context.Context, from io.Reader) *consoleInput {
 		for in.err == nil {
 			piece := make([]byte, 32<<10)
 			n, err := from.Read(piece)
-			if in.err = err; n == 0 {
+			in.err = err
+			if n == 0 {
 				continue
 			}
 			select {

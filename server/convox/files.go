@@ -81,7 +81,8 @@ func wholePath(file string) func(h *tar.Header) bool {
 	top := cmp.Or(strings.Trim(file, "/"), ".")
 	return func(h *tar.Header) bool {
 		_, below, slash := strings.Cut(h.Name, "/")
-		if h.Name = top; slash {
+		h.Name = top
+		if slash {
 			h.Name += "/" + below
 		}
 		return true

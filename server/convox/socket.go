@@ -30,7 +30,8 @@ func (a *API) serveSocket(c *call, rt *route, failed error) error {
 	input, feed := io.Pipe()
 	defer input.Close()
 	c.socket, c.Context, c.r = newSocket(ctx, conn), ctx, c.r.WithContext(ctx)
-	if c.input = input; rt.answer != exitStatus && rt.answer != rawBytes {
+	c.input = input
+	if rt.answer != exitStatus && rt.answer != rawBytes {
 		input.Close() // nothing reads it, so discard what arrives
 	}
 	go c.socket.receive(feed, cancel)                              // ends with the connection

@@ -26,7 +26,8 @@ func peerOf(n *api.Node, phase api.EncryptionPhase) *pb.Peer {
 	if phase == api.EncryptionOff {
 		return p
 	}
-	if p.Down = n.Status == api.NodeDown; n.WireGuard != nil {
+	p.Down = n.Status == api.NodeDown
+	if n.WireGuard != nil {
 		p.Wireguard = pb.Marshal(n.WireGuard)
 	}
 	return p

@@ -50,7 +50,8 @@ func (o *origin) addJobOfRelease(a *api.Assignment, j *state.Job) error {
 		return err
 	}
 	own := o.secret.Jobs[j.Spec.Name]
-	if maps.Copy(a.Env, own.Env); len(own.Command) > 0 {
+	maps.Copy(a.Env, own.Env)
+	if len(own.Command) > 0 {
 		a.Command = own.Command
 	}
 	for _, parameter := range o.secret.Timers[j.Timer] {

@@ -31,7 +31,8 @@ func (d *sharedDocs) nameAliases(v *state.View, app api.AppName) (keys []string)
 			d.names.set(key, nil)
 		}
 	}
-	if delete(d.aliases, app); keys != nil {
+	delete(d.aliases, app)
+	if keys != nil {
 		if d.aliases == nil {
 			d.aliases = map[api.AppName][]string{}
 		}

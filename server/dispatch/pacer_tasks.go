@@ -36,7 +36,8 @@ func (k *pacer) deferTasks(before, now *state.View, ch state.Changes) {
 		if !onlyTasks(before, now, node) {
 			continue
 		}
-		if delete(ch.Assigned, node); !b.has[node] {
+		delete(ch.Assigned, node)
+		if !b.has[node] {
 			b.has[node], b.nodes = true, append(b.nodes, node)
 		}
 	}

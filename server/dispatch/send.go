@@ -126,7 +126,8 @@ func (d *sharedDocs) updates(has *sentState, changes bool) (v *state.View, befor
 		before = append(before, m)
 	}
 	if !has.whole || d.version != has.routes {
-		if before = append(before, d.routesSince(has.table)); has.takesRoutes {
+		before = append(before, d.routesSince(has.table))
+		if has.takesRoutes {
 			has.table = d.routes.GetRoutes()
 		}
 	}

@@ -114,7 +114,8 @@ func (t *loop) track(v *state.View, name api.AppName) *app {
 	a := t.apps[name]
 	if a != nil && (!ok || a.repo.repoKey != repoKey{g.Host, g.RepositoryID}) {
 		t.runTasks(context.Background(), name, a, nil)
-		if delete(a.repo.apps, name); len(a.repo.apps) == 0 {
+		delete(a.repo.apps, name)
+		if len(a.repo.apps) == 0 {
 			delete(t.repos, a.repo.repoKey)
 		}
 		delete(t.apps, name)
@@ -215,7 +216,8 @@ func (t *loop) end(r *repo, h *host, seen *git.Seen) {
 		cost := time.Duration(h.Calls()-h.paid) * gapOf(h.Kind)
 		h.paid, h.free = h.Calls(), now.Add(min(max(h.free.Sub(now)-gapOf(h.Kind), 0)+cost, poll+time.Minute))
 	}
-	if r.failures++; seen.Problem == "" {
+	r.failures++
+	if seen.Problem == "" {
 		r.failures = 0
 	} else {
 		poll = min(poll, again.After(r.failures+1))

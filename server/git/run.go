@@ -125,7 +125,8 @@ func (r *Runner) Run(ctx context.Context) error {
 			if !ok {
 				return nil
 			}
-			if t.mark(u.View, u.Changes); len(t.dirty) == 0 {
+			t.mark(u.View, u.Changes)
+			if len(t.dirty) == 0 {
 				continue
 			}
 		case record := <-t.done:
@@ -188,7 +189,8 @@ func (t *loop) step(ctx context.Context, name api.AppName) {
 		if len(plan.Commands) > 0 {
 			continue
 		}
-		if t.runTasks(ctx, name, a, plan.Tasks); !plan.Busy {
+		t.runTasks(ctx, name, a, plan.Tasks)
+		if !plan.Busy {
 			delete(t.dirty, name)
 		}
 		return

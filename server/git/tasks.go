@@ -198,5 +198,6 @@ func (j job) comment(ctx context.Context, number int) error {
 	if err != nil && !githosts.Missing(err) {
 		return fmt.Errorf("comment on pull request %d: %w", number, err)
 	}
-	return term.Try(ctx, j.Store, time.Now, state.TellPull{App: k.App, Number: number, Comment: id, Told: git.Digest(text)})
+	return term.Try(ctx, j.Store, time.Now,
+		state.TellPull{App: k.App, Number: number, Comment: id, Told: git.Digest(text)})
 }

@@ -76,7 +76,8 @@ func Await(ctx context.Context, s Views, wanted func(*state.View) bool) (*state.
 			return v, nil
 		}
 		var err error
-		if v, err = s.Next(ctx, v.Index()); ctx.Err() != nil {
+		v, err = s.Next(ctx, v.Index())
+		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		} else if err != nil {
 			return nil, err

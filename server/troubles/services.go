@@ -254,7 +254,8 @@ func (s *search) databaseCause(a *api.App, spec *api.ServiceSpec) string {
 	return ""
 }
 
-// reasonOf returns why a service lacks copies, from the one that is to blame, which may be nil; "" if that is not known.
+// reasonOf returns why a service lacks copies, from the one that is to blame, which may be nil; "" if that is not
+// known.
 func reasonOf(v *state.View, k api.ServiceKey, culprit *api.Process) api.Reason {
 	switch s, ok := v.Service(k); {
 	case culprit == nil && ok && s.Waiting != "":

@@ -25,7 +25,8 @@ func (s *search) volumeBackups(a *api.App) {
 			continue
 		case last != nil && last.Status != api.BackupProved:
 			t.State, t.Since, t.Urgent = string(last.Status), last.Ended, late || last.Status == api.BackupDamaged
-			if t.Summary = fmt.Sprintf("the last %s is %s", what, last.Status); last.Status == api.BackupFailed {
+			t.Summary = fmt.Sprintf("the last %s is %s", what, last.Status)
+			if last.Status == api.BackupFailed {
 				t.Summary = fmt.Sprintf("the last %s has failed", what)
 			}
 			t.Evidence = []string{fmt.Sprintf("backup %s%s", last.ID, AfterColon(last.Message))}

@@ -88,7 +88,8 @@ func (a *Forwarder) Forward(ctx context.Context, network string, servers []strin
 		case <-next.C:
 			more()
 		case r := <-replies:
-			if waiting--; r.err == nil && useful(r.message) {
+			waiting--
+			if r.err == nil && useful(r.message) {
 				return r.message, nil
 			}
 			if first.message == nil && (r.message != nil || first.err == nil) {

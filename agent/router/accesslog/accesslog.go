@@ -275,7 +275,8 @@ func (l *Log) describe() {
 		"id": string(l.id), "app": string(l.key.App), "service": string(l.key.Service),
 	})
 	err := os.WriteFile(filepath.Join(l.logs.root, string(l.id), describedIn), doc, 0o640)
-	if l.described = err == nil; err != nil {
+	l.described = err == nil
+	if err != nil {
 		l.logs.logger.Warn("access log not found by others", "app", l.key.App, "service", l.key.Service, "err", err)
 	}
 }

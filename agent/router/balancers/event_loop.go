@@ -126,7 +126,8 @@ func (el *eventLoop) run() {
 			el.arm(time.Now().Add(tick))
 		}
 		if el.raw.Read(el.poll) != nil { // the deadline
-			if el.onTick(); el.stopped.Load() && len(el.sides) == 0 {
+			el.onTick()
+			if el.stopped.Load() && len(el.sides) == 0 {
 				return
 			}
 			continue

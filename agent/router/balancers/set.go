@@ -189,7 +189,8 @@ func (s *Set) openLocked() {
 			continue
 		}
 		sockets, err := s.inherited[id], error(nil)
-		if delete(s.inherited, id); len(sockets) == 0 {
+		delete(s.inherited, id)
+		if len(sockets) == 0 {
 			sockets, err = listen(s.host, id)
 		}
 		if err == nil {

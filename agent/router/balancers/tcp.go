@@ -73,7 +73,8 @@ func (p *port) serve(client *net.TCPConn) {
 			&tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: p.set.cfg.Certificate})
 		ctx, cancel := context.WithTimeout(context.Background(), headMax)
 		err := secure.HandshakeContext(ctx)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			refuse(client, now.metrics.handshakes)
 			return
 		}
@@ -301,7 +302,8 @@ func begin(to io.Writer, side stream) (n int64, ended bool, err error) {
 		if failed != nil {
 			return n, false, failed
 		}
-		if ended = err == nil && got == 0; got > 0 {
+		ended = err == nil && got == 0
+		if got > 0 {
 			_, err = to.Write(buf[:got])
 			n += int64(got)
 		}

@@ -203,7 +203,8 @@ func (s *session) end() {
 	if known {
 		u.all.Remove(s.all)
 		source := u.sources[s.client.Addr()]
-		if source.Remove(s.own); source.Len() == 0 {
+		source.Remove(s.own)
+		if source.Len() == 0 {
 			delete(u.sources, s.client.Addr())
 		}
 		delete(u.known, s.flow)

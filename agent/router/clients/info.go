@@ -24,7 +24,8 @@ func (s *Set) Info(r *http.Request) Info {
 		o.Proto = "https"
 	}
 	if p := proxies(s.cfg.Proxies); len(p) > 0 {
-		if p.correct(&o, r.Header); !o.Proxied {
+		p.correct(&o, r.Header)
+		if !o.Proxied {
 			s.correctProto(&o, r)
 		}
 	}

@@ -117,7 +117,8 @@ func (p proxies) client(lines []string) (client netip.Addr, hops int) {
 				return client, hops
 			}
 			hops++
-			if client = addr; !p.trust(addr) {
+			client = addr
+			if !p.trust(addr) {
 				return client, hops
 			}
 			rest = rest[:max(cut, 0)]

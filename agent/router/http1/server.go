@@ -153,7 +153,8 @@ type once struct {
 // Accept implements net.Listener.
 func (l *once) Accept() (net.Conn, error) {
 	c := l.conn
-	if l.conn = nil; c == nil {
+	l.conn = nil
+	if c == nil {
 		return nil, net.ErrClosed
 	}
 	return c, nil

@@ -77,7 +77,8 @@ func (w *ResponseWriter) Forward(h Response) {
 
 // start writes the status line.
 func (w *ResponseWriter) start(status int) {
-	if w.status = status; status == http.StatusNoContent || status == http.StatusNotModified {
+	w.status = status
+	if status == http.StatusNoContent || status == http.StatusNotModified {
 		w.body = none
 	}
 	w.open = true

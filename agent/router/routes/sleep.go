@@ -49,7 +49,8 @@ func HeldCall(ctx context.Context, woken <-chan struct{}, current func() Gates, 
 			return
 		case <-woken:
 		case <-again:
-			if again = nil; !waits(current()) {
+			again = nil
+			if !waits(current()) {
 				continue
 			}
 		}

@@ -190,7 +190,8 @@ func (c *Conn) readNow(p []byte) (int, error) {
 		return 0, ErrEmpty
 	}
 	n, err := Read(c.fd, p)
-	if c.empty = n < len(p) && (n > 0 || err == unix.EAGAIN); err != 0 {
+	c.empty = n < len(p) && (n > 0 || err == unix.EAGAIN)
+	if err != 0 {
 		if c.empty {
 			return 0, ErrEmpty
 		}

@@ -144,7 +144,8 @@ func (c *Conn) checkAndSend(fd uintptr) (done bool) {
 		return true
 	}
 	call.begun = true
-	if c.peek(fd); !c.usable {
+	c.peek(fd)
+	if !c.usable {
 		return true
 	}
 	call.sent, call.err = c.Write(call.request)

@@ -18,7 +18,8 @@ func (e *Exchange) setHeaders(h http.Header) {
 		h["Strict-Transport-Security"] = []string{spec.HSTS}
 	}
 	for _, header := range spec.Headers {
-		if delete(h, header.Name); header.Value != "" {
+		delete(h, header.Name)
+		if header.Value != "" {
 			h[header.Name] = []string{header.Value}
 		}
 	}

@@ -44,7 +44,9 @@ func (s CLI) reportUnmet(ctx context.Context, rack *client.Client, u api.Deploym
 }
 
 // awaitAnswers returns what is unmet when no answer of AWS is due any more, or after answerMax.
-func (s CLI) awaitAnswers(ctx context.Context, rack *client.Client, u api.DeploymentUpdate) ([]api.UnmetOptions, error) {
+func (s CLI) awaitAnswers(
+	ctx context.Context, rack *client.Client, u api.DeploymentUpdate,
+) ([]api.UnmetOptions, error) {
 	d, unmet, end := u.Deployment, u.Unmet, time.Now().Add(answerMax)
 	answered := func() bool {
 		return !slices.ContainsFunc(unmet, func(o api.UnmetOptions) bool { return o.Status == api.UnmetAsked })

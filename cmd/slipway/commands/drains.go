@@ -89,7 +89,8 @@ func (s CLI) addDrain(ctx context.Context, url, name string, headers []string, r
 	if err != nil {
 		return err
 	}
-	if target.StderrInfo = info; roots != "" {
+	target.StderrInfo = info
+	if roots != "" {
 		text, err := shell.ReadText(roots)
 		if err != nil {
 			return shell.Usage("read the certificates: %w", err)

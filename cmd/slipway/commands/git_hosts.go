@@ -55,9 +55,11 @@ func (s CLI) addGitHostCommand() *cobra.Command {
 		Example: "  slipway git hosts add https://github.com --app-id 123456 < key.pem\n" +
 			"  slipway git hosts add https://git.example.com --kind gitea --allow 'acme/*' < token",
 		Run: func(ctx context.Context, args []string) (err error) {
-			if h.URL = args[0]; roots != "" {
+			h.URL = args[0]
+			if roots != "" {
 				text, err := shell.ReadText(roots)
-				if h.Roots = string(text); err != nil {
+				h.Roots = string(text)
+				if err != nil {
 					return shell.Usage("read the certificates: %w", err)
 				}
 			}
@@ -113,7 +115,8 @@ func (s CLI) allowAtGitHost(ctx context.Context, args []string) error {
 		return cmp.Or[error](err, api.NotFoundSee("git host", args[0], nil, "slipway git hosts"))
 	}
 	h := all[i]
-	if h.Allow = slices.Compact(slices.Sorted(slices.Values(append(h.Allow, args[1:]...)))); len(args) == 1 {
+	h.Allow = slices.Compact(slices.Sorted(slices.Values(append(h.Allow, args[1:]...))))
+	if len(args) == 1 {
 		h.Allow = nil
 	}
 	return s.putGitHost(ctx, h, "")

@@ -113,7 +113,8 @@ func (s CLI) chooseRack(t *gitTarget) error {
 		return err
 	}
 	name, at, err := s.ChooseRack(conf)
-	if t.rack = name; name == "" {
+	t.rack = name
+	if name == "" {
 		t.addr = at.Addr
 	}
 	return err
@@ -125,7 +126,8 @@ func (s CLI) aim(t gitTarget) error {
 	if t.rack != "" {
 		return nil
 	}
-	if delete(s.Env, "SLIPWAY_RACK"); s.Env["SLIPWAY_ADDR"] == t.addr {
+	delete(s.Env, "SLIPWAY_RACK")
+	if s.Env["SLIPWAY_ADDR"] == t.addr {
 		return nil
 	}
 	conf, err := s.LoadConfig()

@@ -264,7 +264,8 @@ func namesIn(f *os.File) (names []string, err error) {
 		if err != nil {
 			return nil, api.Errorf(api.CodeInvalid, "cannot read %s in the image: %w", h.Name, err)
 		}
-		if found = true; len(more) > 0 {
+		found = true
+		if len(more) > 0 {
 			names = more // both files have the same names
 		}
 	}

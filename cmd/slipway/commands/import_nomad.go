@@ -78,7 +78,8 @@ func (s CLI) readNomad(ctx context.Context, name string, f nomadFlags) (*nomad.A
 	o := nomad.Options{Shell: s.Env, Vars: map[string]string{}}
 	for i, pair := range f.vars {
 		variable, value, ok := strings.Cut(pair, "=")
-		if o.Vars[variable] = value; !ok {
+		o.Vars[variable] = value
+		if !ok {
 			return nil, shell.Usage("--var number %d is not of the form NAME=VALUE", i+1)
 		}
 	}

@@ -188,7 +188,8 @@ func (s CLI) printTries(all []api.TaskTry) error {
 		if t.PeakMemory > 0 {
 			peak = t.PeakMemory.String()
 		}
-		rows = append(rows, []string{strconv.Itoa(t.Task), strconv.Itoa(t.Try), string(t.Process), t.Node, result, took, peak})
+		rows = append(rows,
+			[]string{strconv.Itoa(t.Task), strconv.Itoa(t.Try), string(t.Process), t.Node, result, took, peak})
 	}
 	if err := s.Println(""); err != nil {
 		return err
@@ -226,7 +227,8 @@ func (s CLI) jobsLogsCommand() *cobra.Command {
 		func(ctx context.Context, rack *client.Client, j api.JobInfo) error {
 			q := api.LogQuery{App: j.App, Job: j.ID, Previous: true, Follow: follow}
 			if c.Flags().Changed("task") {
-				if q.Task = &task; task < 0 || task >= j.Tasks {
+				q.Task = &task
+				if task < 0 || task >= j.Tasks {
 					return shell.Usage("job %s has the tasks 0 to %d, not %d", j.ID, j.Tasks-1, task)
 				}
 			}

@@ -74,7 +74,8 @@ func (s CLI) setQueueCommand() *cobra.Command {
 		Long:    "Create a queue, or replace all its limits: what you leave out has none. Tasks that run go on.",
 		Example: "  slipway jobs queues set images --tasks 50 --per-node 4\n  slipway jobs queues set urgent --priority 10",
 		Run: func(ctx context.Context, args []string) (err error) {
-			if q.Name = api.QueueName(args[0]); memory != "" {
+			q.Name = api.QueueName(args[0])
+			if memory != "" {
 				if q.Memory, err = parseMemory(memory); err != nil {
 					return err
 				}

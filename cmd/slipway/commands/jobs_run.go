@@ -188,7 +188,8 @@ func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, ou
 		cancel()
 	}
 	lost := <-printed
-	if bar.clear(); ctx.Err() != nil {
+	bar.clear()
+	if ctx.Err() != nil {
 		fmt.Fprintf(s.Err, "the job goes on; to stop it: slipway jobs cancel %s -a %s\n", id, app)
 		return ctx.Err()
 	} else if err != nil {

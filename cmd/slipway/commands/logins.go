@@ -78,7 +78,8 @@ func (s CLI) showLogins(ctx context.Context) error {
 		case p.Removed:
 			status = "removed"
 		case p.Token != nil:
-			if status, role, apps = "logged in", p.Token.Role, tokenApps(*p.Token); !p.Renews {
+			status, role, apps = "logged in", p.Token.Role, tokenApps(*p.Token)
+			if !p.Renews {
 				status = "logged in, no renewal"
 			}
 		}
@@ -122,7 +123,8 @@ func (s CLI) setLoginProviderCommand() *cobra.Command {
 			"Another issuer or client ends the logins of all people.",
 		Example: "  slipway logins provider set https://id.example.com --client-id slipway --scope email,groups < secret",
 		Run: func(ctx context.Context, args []string) error {
-			if p.Issuer = args[0]; p.ClientID == "" {
+			p.Issuer = args[0]
+			if p.ClientID == "" {
 				return shell.Usage("--client-id is missing; the provider shows it where you have registered the rack")
 			}
 			return s.setLoginProvider(ctx, p)

@@ -275,7 +275,8 @@ func (w *drainWatch) sayMoved(ctx context.Context, now api.NodeInfo) error {
 		if err != nil && api.CodeOf(err) != api.CodeNotFound {
 			return err
 		}
-		if w.printed[string(r.ID)] = true; err == nil && moved {
+		w.printed[string(r.ID)] = true
+		if err == nil && moved {
 			w.s.Say("%s has moved: %s", dataOf(&r), moveLine(v.Move))
 		}
 	}

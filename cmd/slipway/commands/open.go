@@ -87,7 +87,8 @@ func serviceToOpen(
 ) (none api.ServiceInfo, err error) {
 	var names, public []string
 	for _, v := range all {
-		if names = append(names, string(v.Name)); v.URL != "" {
+		names = append(names, string(v.Name))
+		if v.URL != "" {
 			public = append(public, string(v.Name))
 		}
 	}

@@ -62,7 +62,8 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 			set := map[string]string{}
 			for _, arg := range args {
 				name, value, ok := strings.Cut(arg, "=")
-				if set[name] = value; !ok {
+				set[name] = value
+				if !ok {
 					return shell.Usage("write a variable as NAME=VALUE")
 				}
 			}

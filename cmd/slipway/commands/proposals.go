@@ -42,7 +42,8 @@ func (s CLI) proposalsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if s.warnOfProposal(&p); !flags.Wait {
+			s.warnOfProposal(&p)
+			if !flags.Wait {
 				return s.Print(p, shell.Nothing)
 			}
 			return s.followProposal(ctx, rack, app, id, flags)

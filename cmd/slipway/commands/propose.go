@@ -35,7 +35,8 @@ func (s CLI) proposeCommand() *cobra.Command {
 	}
 	add("promote [RELEASE]", "Propose to deploy a release, or the images of another app", "promote --from staging", 0, 1,
 		func(_ context.Context, args []string) error {
-			if change.Kind, change.Release = api.ProposeRelease, api.ReleaseID(shell.First(args)); change.From != "" {
+			change.Kind, change.Release = api.ProposeRelease, api.ReleaseID(shell.First(args))
+			if change.From != "" {
 				change.Kind = api.ProposePromotion
 			}
 			if change.From != "" && len(args) > 0 {
@@ -50,7 +51,8 @@ func (s CLI) proposeCommand() *cobra.Command {
 		}).Flags().BoolVar(&change.CodeOnly, "code-only", false, codeOnlyUsage)
 	add("env [NAME=VALUE...]", "Propose to deploy with other variables", "env LOG=debug --unset TRACE", 0, -1,
 		func(ctx context.Context, args []string) (err error) {
-			if change.Kind = api.ProposeVariables; len(args) > 0 || len(change.Unset) == 0 {
+			change.Kind = api.ProposeVariables
+			if len(args) > 0 || len(change.Unset) == 0 {
 				change.Set, err = s.variables(ctx, args, false)
 			}
 			return err

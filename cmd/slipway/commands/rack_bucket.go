@@ -27,7 +27,8 @@ func (s CLI) bucketCommand() *cobra.Command {
 			"The first time, this prints the recovery key. It is shown only once, and `slipwayd restore` needs it.",
 		Example: "  slipway rack bucket set backups --endpoint https://s3.eu-west-1.amazonaws.com --region eu-west-1 --access-key AK < secret",
 		Run: func(ctx context.Context, args []string) error {
-			if at.Bucket = args[0]; at.Endpoint == "" || at.AccessKey == "" {
+			at.Bucket = args[0]
+			if at.Endpoint == "" || at.AccessKey == "" {
 				return shell.Usage("a bucket needs --endpoint and --access-key")
 			}
 			secret, err := "", error(nil)

@@ -72,7 +72,8 @@ func (s CLI) combine(ctx context.Context, p releaseSources) (change client.EnvCh
 		if err != nil {
 			return change, err
 		}
-		if change.Build = r.Build; r.Build == "" {
+		change.Build = r.Build
+		if r.Build == "" {
 			return change, api.Errorf(api.CodeConflict, "release %s of app %q has no build", r.ID, app)
 		}
 	}

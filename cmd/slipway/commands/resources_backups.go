@@ -100,7 +100,8 @@ func (s CLI) backupLine(b *api.Backup) string {
 	if b.Size > 0 {
 		parts = append(parts, b.Size.String())
 	}
-	if parts = append(parts, s.Ago(b.Created)); b.Message != "" {
+	parts = append(parts, s.Ago(b.Created))
+	if b.Message != "" {
 		parts = append(parts, shell.OneLine(b.Message))
 	}
 	if b.Elsewhere != "" {

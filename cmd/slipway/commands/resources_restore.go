@@ -120,7 +120,8 @@ func (r restore) noteBackup() {
 }
 
 func (r restore) run(ctx context.Context, noBackup bool) (restored, error) {
-	op, err := r.rack.BeginRestore(ctx, r.app, client.RestoreRequest{Backup: r.backup.ID, Resource: r.into, Save: !noBackup})
+	op, err := r.rack.BeginRestore(ctx, r.app,
+		client.RestoreRequest{Backup: r.backup.ID, Resource: r.into, Save: !noBackup})
 	if client.WithoutOperations(err) {
 		return r.runInSteps(ctx, noBackup)
 	}

@@ -49,7 +49,8 @@ func (s CLI) attach(
 			}
 			fmt.Fprintf(s.Err, "The connection to process %s broke; connecting again...%s", id, end)
 		}
-		if resumed = true; s.Now().Sub(broke) > resumeMax {
+		resumed = true
+		if s.Now().Sub(broke) > resumeMax {
 			return 0, fmt.Errorf("%w; process %s stops, because nobody is attached to it", err, id)
 		}
 		select {

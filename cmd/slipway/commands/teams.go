@@ -132,7 +132,8 @@ func setLimit[T ~int | ~int64](limit **T, flags *pflag.FlagSet, name string, rea
 		return nil
 	}
 	text := flags.Lookup(name).Value.String()
-	if *limit = nil; text == "none" {
+	*limit = nil
+	if text == "none" {
 		return nil
 	}
 	n, want := read(text)

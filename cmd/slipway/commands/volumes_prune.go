@@ -41,7 +41,8 @@ func (s CLI) prunable(ctx context.Context, name []string, number int32) (*client
 	}
 	rack, all, err := s.volumesNamed(ctx, name)
 	for i := range all {
-		all[i].Older = slices.DeleteFunc(all[i].Older, func(g api.Generation) bool { return number != 0 && g.Number != number })
+		all[i].Older = slices.DeleteFunc(all[i].Older,
+			func(g api.Generation) bool { return number != 0 && g.Number != number })
 	}
 	all = slices.DeleteFunc(all, func(v api.VolumeStatus) bool { return len(v.Older) == 0 })
 	if err == nil && number != 0 && len(all) == 0 {

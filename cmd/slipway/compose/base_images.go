@@ -143,7 +143,8 @@ func (c *converter) usedImages(s types.ServiceConfig, lines [][]string) (images,
 		case keyword == "FROM" && slices.Contains(stages, strings.ToLower(s.Build.Target)):
 			return images, stages
 		case keyword == "FROM" && len(words) > 0:
-			if use(words[0]); len(words) == 3 {
+			use(words[0])
+			if len(words) == 3 {
 				stages = append(stages, strings.ToLower(words[2]))
 			}
 		case keyword == "ARG" && len(images) == 0: // later arguments belong to a stage

@@ -272,7 +272,8 @@ func (c *converter) resource(s types.ServiceConfig, d *database) {
 				c.mountFiles(t, p, v)
 			}
 		case v.Type == types.VolumeTypeBind && err == nil:
-			if c.data = appendNew(c.data, rel); c.look(rel).files > 0 {
+			c.data = appendNew(c.data, rel)
+			if c.look(rel).files > 0 {
 				bring = fmt.Sprintf(". The data in ./%s are NOT sent; to bring them, make a dump and run: slipway resources "+
 					"import %s -f DUMP", filepath.ToSlash(rel), name)
 			}

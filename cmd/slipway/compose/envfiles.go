@@ -250,7 +250,8 @@ func (c *converter) environment(s types.ServiceConfig) map[string]*string {
 			}
 		}
 		for name, as := range c.memory.EnvFiles[c.short(f.Path)] {
-			if env[name] = nil; as != name {
+			env[name] = nil
+			if as != name {
 				env[name] = new(c.vars.refer(as))
 			}
 		}

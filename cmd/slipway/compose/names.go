@@ -89,7 +89,8 @@ func (c *converter) writeNames(t *draft.Table, s types.ServiceConfig) {
 			c.note(at, "service %s: %s does not resolve, because a process cannot reach its node", s.Name, name)
 			continue
 		}
-		if t.Table("hosts").Text(name, addresses[0]); len(addresses) > 1 {
+		t.Table("hosts").Text(name, addresses[0])
+		if len(addresses) > 1 {
 			c.note(at, "service %s: %s has only its first address", s.Name, name)
 		}
 	}

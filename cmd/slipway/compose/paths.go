@@ -132,7 +132,8 @@ func (c *converter) decide(p *hostPath) {
 	p.volume = c.memory.Volumes[p.key()]
 	switch isFile := onDisk && !isDir(full); {
 	case p.volume != "":
-		if c.data = appendNew(c.data, p.rel); c.look(p.rel).files > 0 {
+		c.data = appendNew(c.data, p.rel)
+		if c.look(p.rel).files > 0 {
 			c.note(at, "%s stays the volume %s; the files that it has here are not sent", p.key(), p.volume)
 		}
 		return

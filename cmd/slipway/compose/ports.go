@@ -151,7 +151,8 @@ func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
 		return what + " is not published, because the service runs once"
 	case p.Target == main.Target && p.Protocol == main.Protocol:
 		t := c.top.Table("services").Table(name)
-		if t.Number("port", int64(p.Target)); main.scheme() != "http" {
+		t.Number("port", int64(p.Target))
+		if main.scheme() != "http" {
 			t.Text("port", fmt.Sprintf("%s:%d", main.scheme(), p.Target))
 		}
 		if health := t.Table("health"); !health.Has("command") {

@@ -72,7 +72,8 @@ func (c *converter) writeImage(t *draft.Table, s types.ServiceConfig) {
 		c.problem(at, "service %s: %s is outside the context of the build; move it there", s.Name, c.short(dockerfile))
 	}
 	t = t.Table("build")
-	if t.Text("path", context); below != "Dockerfile" {
+	t.Text("path", context)
+	if below != "Dockerfile" {
 		t.Text("manifest", filepath.ToSlash(below))
 	}
 	if b.Target != "" {

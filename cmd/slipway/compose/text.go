@@ -79,7 +79,8 @@ func (v *variables) marked(text string) string {
 	for text != "" {
 		literal, variable, rest := cutVariable(text)
 		b.WriteString(literal)
-		if text = rest; variable == "" {
+		text = rest
+		if variable == "" {
 			continue
 		}
 		b.WriteString(v.markVariable(variable))

@@ -16,7 +16,8 @@ func aptFails(dockerfile string) string {
 	}
 	text := ""
 	for line := range strings.Lines(strings.ReplaceAll(dockerfile, "\\\n", " ")) {
-		if text += line; matches(`(?i)^\s*RUN .*\bapt(?:-get)? [^&;]*\binstall\b`, line) {
+		text += line
+		if matches(`(?i)^\s*RUN .*\bapt(?:-get)? [^&;]*\binstall\b`, line) {
 			if base := declaredBy(text, "").base; matches(endedDebian, base) && !matches(`alpine|bookworm|trixie`, base) {
 				return base
 			}

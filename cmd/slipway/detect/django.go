@@ -54,7 +54,8 @@ func (p *python) django(found []driver) {
 	if !fromURL && len(engines) == 1 && engines[0] == "sqlite3" { // whatever drivers it has
 		found = slices.DeleteFunc(found, func(d driver) bool { return isSQL(d.kind) && d.kind != "sqlite" })
 	}
-	if p.databases(found); p.database() == nil && matches(`^(?:postgresql\w*)+$`, strings.Join(engines, "")) &&
+	p.databases(found)
+	if p.database() == nil && matches(`^(?:postgresql\w*)+$`, strings.Join(engines, "")) &&
 		!slices.Contains(engines, "sqlite3") {
 		p.need("postgres", p.settings)
 		p.extra = append(p.extra, "psycopg2-binary")

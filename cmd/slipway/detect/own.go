@@ -59,7 +59,8 @@ func (l *detector) findDockerfile() {
 	if file == "" {
 		file = l.dockerfileBelow(b)
 	}
-	if l.Build.Args = b.Args; file == "" {
+	l.Build.Args = b.Args
+	if file == "" {
 		return
 	}
 	l.readDockerfile(file, b)
@@ -348,7 +349,8 @@ func (l *detector) keepDeclared() {
 			if !named {
 				at = other
 			}
-			if kept = kept || dir == at || strings.HasPrefix(dir, at+"/"); other == name {
+			kept = kept || dir == at || strings.HasPrefix(dir, at+"/")
+			if other == name {
 				name = ""
 			}
 		}

@@ -32,7 +32,8 @@ func words(line string) []string {
 func commandLine(words []string) string {
 	out := make([]string, len(words))
 	for i, w := range words {
-		if out[i] = w; !matches(`^[\w@%+=:,./-]+$`, w) {
+		out[i] = w
+		if !matches(`^[\w@%+=:,./-]+$`, w) {
 			out[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
 		}
 	}

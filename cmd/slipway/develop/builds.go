@@ -83,7 +83,8 @@ func (s *session) edit(text string, env map[string]string) (string, error) {
 // newBuild begins a build of the files as they are now.
 func (s *session) newBuild(ctx context.Context) error {
 	plan, err := s.readFiles(ctx)
-	if s.failed = err != nil; err != nil {
+	s.failed = err != nil
+	if err != nil {
 		return err
 	}
 	for _, f := range s.followers {

@@ -166,7 +166,8 @@ func (t *localTree) entry(name string, d fs.DirEntry) (e tree.Entry, ok bool) {
 	}
 	e.Target = filepath.ToSlash(to)
 	inside := !path.IsAbs(e.Target) && filepath.IsLocal(path.Join(path.Dir(name), e.Target))
-	if delete(t.problems, name); !inside {
+	delete(t.problems, name)
+	if !inside {
 		t.problems[name] = errors.New("the link leads out of the directory, so it is not copied")
 	}
 	return e, inside

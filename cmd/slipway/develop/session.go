@@ -157,7 +157,8 @@ func (s *session) handle(ctx context.Context, changes []fileChange, err error) {
 	if s.problem != nil && err == nil {
 		delete(s.told, s.problem.Error())
 	}
-	if s.problem = err; err == nil {
+	s.problem = err
+	if err == nil {
 		s.since = s.Now()
 	}
 	s.tell(err)

@@ -77,7 +77,8 @@ func (s CLI) start(ctx context.Context, f startFlags) error {
 		return err
 	}
 	v := newSession(s.Shell, rack, l, f)
-	if err = v.run(ctx); ctx.Err() != nil {
+	err = v.run(ctx)
+	if ctx.Err() != nil {
 		err = nil // Ctrl-C is how it ends
 	}
 	return errors.Join(err, v.restore(ctx), s.leave(l))

@@ -131,7 +131,8 @@ func (o *Operator) checkAll(ctx context.Context, all []newcomer) error {
 		return each(len(all), func(i int) error {
 			for _, role := range all[i].roles() {
 				warnings, err := o.check(ctx, all[i], "--role "+role)
-				if found[i] = append(found[i], warnings...); err != nil {
+				found[i] = append(found[i], warnings...)
+				if err != nil {
 					return err
 				}
 			}

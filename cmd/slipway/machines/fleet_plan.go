@@ -103,7 +103,8 @@ func (m member) missing() string {
 func (all fleet) find(word string) (member, error) {
 	var found, known []string
 	for _, m := range all {
-		if known = append(known, m.name()); m.is(word) {
+		known = append(known, m.name())
+		if m.is(word) {
 			found = append(found, m.id())
 		}
 	}
@@ -217,7 +218,8 @@ func asUser(host, user string) string {
 		return host
 	}
 	rest, url := strings.CutPrefix(host, "ssh://")
-	if host = user + "@" + rest[strings.IndexByte(rest, '@')+1:]; url {
+	host = user + "@" + rest[strings.IndexByte(rest, '@')+1:]
+	if url {
 		return "ssh://" + host
 	}
 	return host

@@ -204,7 +204,8 @@ func loginName(known map[string]client.Context, trust, rack, domain string) stri
 		if _, taken := known[name]; !taken {
 			return name
 		}
-		if name = domain; i > 1 {
+		name = domain
+		if i > 1 {
 			name = fmt.Sprint(domain, "-", i)
 		}
 	}

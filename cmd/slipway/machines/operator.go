@@ -93,7 +93,7 @@ func (o *Operator) await(ctx context.Context, look func(context.Context) (missin
 		case time.Now().After(end):
 			return &lateError{o.options.Timeout, missing}
 		}
-		if err := pause(ctx, askEvery); err != nil {
+		if err := sleep(ctx, askEvery); err != nil {
 			return err
 		}
 	}
@@ -112,7 +112,7 @@ func late(err error, what, next string) error {
 	return err
 }
 
-func pause(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

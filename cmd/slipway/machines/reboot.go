@@ -78,7 +78,8 @@ func (r *round) plan(ctx context.Context) (due map[string]bool, err error) {
 		case k.boot == "" && k.counts(taskOf(r.Run), r.Now()):
 			r.Say("%s was rebooted %s, before the interruption.", shell.OneLine(m.name()), r.Ago(k.at))
 		default:
-			if names, due[m.id()] = append(names, m.name()), true; k.boot == "" {
+			names, due[m.id()] = append(names, m.name()), true
+			if k.boot == "" {
 				fresh = append(fresh, m)
 			}
 		}
@@ -157,7 +158,7 @@ func (r *round) reboot(ctx context.Context, all fleet, m member, follows bool) e
 	if k.boot == "" || !k.counts(taskOf(r.Run), r.Now()) {
 		// Of two nodes, load balancers must have taken one back before the other leaves.
 		if follows && m.node != nil && count(all, func(o member) bool { return o.node != nil }) == 2 {
-			if err := pause(ctx, r.Grace); err != nil {
+			if err := sleep(ctx, r.Grace); err != nil {
 				return err
 			}
 		}
@@ -283,7 +284,7 @@ func (r *round) drain(ctx context.Context, m member) error {
 			return late(err, m.name()+" is not drained", fmt.Sprintf("the drain goes on: type the command again to wait longer, "+
 				"or cancel it: slipway nodes uncordon %s", m.id()))
 		}
-		return pause(ctx, time.Until(end))
+		return sleep(ctx, time.Until(end))
 	})
 }
 

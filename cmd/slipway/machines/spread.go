@@ -31,7 +31,8 @@ func (o *Operator) spread(ctx context.Context) (moved int, err error) {
 			return cmp.Or(cmp.Compare(a.App, b.App), cmp.Compare(a.Service, b.Service))
 		}) {
 			n, err := o.spreadOne(ctx, key, all[key])
-			if moved += n; err != nil {
+			moved += n
+			if err != nil {
 				return "", err
 			}
 		}

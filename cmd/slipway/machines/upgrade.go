@@ -76,7 +76,10 @@ func (o *Operator) stage(ctx context.Context, all fleet, hosts map[string]Host) 
 	for i, m := range some {
 		if !m.awaitsUpgrade(version) {
 			o.Say("%s runs this version already.", shell.OneLine(m.name()))
-		} else if due[m.id()] = parcels[i]; i > 0 {
+			continue
+		}
+		due[m.id()] = parcels[i]
+		if i > 0 {
 			others = append(others, parcels[i])
 		}
 	}

@@ -93,7 +93,8 @@ func (t tools) status(ctx context.Context, in anyApp) (out status, err error) {
 		return out, err
 	}
 	app, err := t.rack.App(ctx, in.App)
-	if out.Apps = []api.AppInfo{app}; err == nil {
+	out.Apps = []api.AppInfo{app}
+	if err == nil {
 		out.Services, err = t.rack.Services(ctx, in.App)
 	}
 	return out, err

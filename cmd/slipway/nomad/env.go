@@ -190,7 +190,8 @@ func (t *task) writeCommand() {
 			program.change("if the image has an ENTRYPOINT that does not just run its arguments, write that as entrypoint " +
 				"into the job file, and import it again")
 		}
-		if command = t.throughShell(exports, all, script); len(entrypoint) > 0 {
+		command = t.throughShell(exports, all, script)
+		if len(entrypoint) > 0 {
 			entrypoint, command = command[:1], command[1:]
 		}
 	}

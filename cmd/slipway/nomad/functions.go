@@ -99,7 +99,8 @@ func growth(name string, args []cty.Value) float64 {
 			texts[i] = a.AsString()
 		}
 		_ = cty.Walk(a, func(_ cty.Path, v cty.Value) (bool, error) { // which returns no error
-			if values++; isText(v) {
+			values++
+			if isText(v) {
 				bytes += float64(len(v.AsString()))
 			}
 			return true, nil

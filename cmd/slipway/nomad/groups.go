@@ -121,7 +121,8 @@ func (c *converter) newTask(g *group, n *node) *task {
 	case lifecycle != nil && hook != "prestart" && (!sidecar || hook != "poststart"):
 		n.leave("only prestart tasks and sidecars are taken; see lifecycle.postStart and lifecycle.preStop")
 	default:
-		if t.hook = hook; sidecar {
+		t.hook = hook
+		if sidecar {
 			t.hook = "sidecar"
 			lifecycle.get("hook").ignore("a sidecar starts on its own")
 		}

@@ -135,7 +135,8 @@ func (c counted) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 // spend counts a value towards the work.
 func (e *evaluator) spend(v cty.Value) {
 	_ = cty.Walk(v, func(_ cty.Path, v cty.Value) (bool, error) { // which returns no error
-		if e.work += stepCost; isText(v) {
+		e.work += stepCost
+		if isText(v) {
 			e.work += len(v.AsString())
 		}
 		return e.work <= workMax, nil
@@ -167,7 +168,8 @@ func (e *evaluator) evaluate(x hclsyntax.Expression, s scope) (v value, why stri
 	if v.plain, problems = x.Value(s.plain); problems.HasErrors() {
 		return v, explain(problems[0])
 	}
-	if e.spend(v.plain); e.failed != nil || !v.plain.IsWhollyKnown() {
+	e.spend(v.plain)
+	if e.failed != nil || !v.plain.IsWhollyKnown() {
 		return v, "it uses a local that has no value"
 	}
 	if v.marked, problems = x.Value(s.marked); problems.HasErrors() {
@@ -249,11 +251,13 @@ func (e *evaluator) body(b *hclsyntax.Body, s scope) (all []*node) {
 		}
 	}
 	for _, child := range b.Blocks {
-		if e.spend(cty.True); e.failed != nil {
+		e.spend(cty.True)
+		if e.failed != nil {
 			break
 		}
 		at := node{name: child.Type, shape: block, line: child.TypeRange.Start.Line, end: child.CloseBraceRange.End.Line}
-		if at.label = strings.Join(child.Labels, " "); child.Type == "dynamic" {
+		at.label = strings.Join(child.Labels, " ")
+		if child.Type == "dynamic" {
 			all = append(all, e.dynamic(at, child.Body, s)...)
 			continue
 		}

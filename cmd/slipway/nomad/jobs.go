@@ -90,7 +90,8 @@ func (t *task) writeTimers(periodic *node) (written bool) {
 		timer := t.top.Table("timers").Table(t.free("timer", t.name))
 		timer.Text("job", t.name)
 		timer.Text("schedule", schedule)
-		if written = true; zone != "" {
+		written = true
+		if zone != "" {
 			timer.Text("timezone", zone)
 		}
 		if t.flag(periodic.get("prohibit_overlap")) {

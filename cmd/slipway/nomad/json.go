@@ -78,7 +78,8 @@ func (r *jsonReader) value(name string, depth int) ([]*node, error) {
 		children = append(children, some...)
 	}
 	_, err = r.Token()
-	switch n.end = r.now(); {
+	n.end = r.now()
+	switch {
 	case open == '{':
 		n.shape, n.children = block, children
 		return []*node{&n}, err

@@ -79,7 +79,8 @@ func (g *group) guessOwners() {
 		if p.owner != nil {
 			continue
 		}
-		if p.owner = g.tasks[0]; several {
+		p.owner = g.tasks[0]
+		if several {
 			p.change("no task lists it under ports, so the service %s has it; if another task listens on it, "+
 				"list it there", p.owner.name)
 		}
@@ -180,8 +181,11 @@ func (t *task) writeNetwork() {
 			s.get("name").leave("it is no host name")
 		} else if name != t.name && t.names["service "+strings.ToLower(name)] {
 			s.get("name").leave("another service of the app has this name; this one is %s", t.name)
-		} else if aliases = appendNew(aliases, name); t.peek(s.get("provider")) != "nomad" {
-			aliases = appendNew(aliases, name+".service.consul")
+		} else {
+			aliases = appendNew(aliases, name)
+			if t.peek(s.get("provider")) != "nomad" {
+				aliases = appendNew(aliases, name+".service.consul")
+			}
 		}
 		r.read(s)
 	}
@@ -231,7 +235,8 @@ func (t *task) writePorts(main int64) {
 			others = appendNew(others, fmt.Sprint(p.to))
 		}
 	}
-	if t.out.Some("ports", others); len(others) > 0 {
+	t.out.Some("ports", others)
+	if len(others) > 0 {
 		t.out.Table("health").Flag("ports", false) // it may be for UDP
 	}
 }

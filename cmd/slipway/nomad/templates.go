@@ -122,7 +122,8 @@ func unquote(text string) (value string, ok bool) {
 			ok = d.Decode(&quoted) == nil
 			text = rest[d.InputOffset():]
 		}
-		if value += before + quoted; !ok {
+		value += before + quoted
+		if !ok {
 			return "", false
 		}
 	}
@@ -203,7 +204,8 @@ func (r *renderer) source(p *tree.PipeNode) *source {
 	}
 	s := &source{function, r.plain(arguments[0])}
 	for i, v := range p.Decl {
-		if r.names[v.Ident[0]] = s; i < len(p.Decl)-1 {
+		r.names[v.Ident[0]] = s
+		if i < len(p.Decl)-1 {
 			r.names[v.Ident[0]] = nil
 		}
 	}
@@ -214,7 +216,8 @@ func (r *renderer) action(p *tree.PipeNode, dot *source) (text string, ok bool) 
 	if len(p.Decl) > 0 || len(p.Cmds) > 2 || len(p.Cmds) == 2 && (!r.isEnv || p.Cmds[1].String() != "toJSON") {
 		return "", false
 	}
-	if text, ok = r.command(p.Cmds[0], dot); len(p.Cmds) == 2 {
+	text, ok = r.command(p.Cmds[0], dot)
+	if len(p.Cmds) == 2 {
 		quoted, _ := json.Marshal(text) // a text
 		text = string(quoted)
 	}

@@ -19,12 +19,14 @@ func (s *Shell) NoteVolumes(ctx context.Context, rack *client.Client, app api.Ap
 	var names []string
 	for _, r := range records {
 		for _, name := range r.Current.Used {
-			if name, _, _ = strings.Cut(name, "@"); r.Resource == "" {
+			name, _, _ = strings.Cut(name, "@")
+			if r.Resource == "" {
 				names = append(names, OneLine(name)+" of "+string(r.Service))
 			}
 		}
 	}
-	if slices.Sort(names); len(names) > 0 {
+	slices.Sort(names)
+	if len(names) > 0 {
 		s.Say("%s: %s. See: slipway volumes --help", what, strings.Join(slices.Compact(names), ", "))
 	}
 }

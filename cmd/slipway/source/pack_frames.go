@@ -90,7 +90,8 @@ func (s *source) eachBatch(ctx context.Context, see func(*batch) error) error {
 		return see(b)
 	}
 	err := s.walk(ctx, func(e entry) error {
-		if entries = append(entries, e); crc32.ChecksumIEEE([]byte(e.rel))%batchFiles != 0 {
+		entries = append(entries, e)
+		if crc32.ChecksumIEEE([]byte(e.rel))%batchFiles != 0 {
 			return nil
 		}
 		return end(false)

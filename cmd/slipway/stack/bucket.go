@@ -133,7 +133,8 @@ func (b bucket) removeNames(ctx context.Context, names []string) error {
 	var out struct {
 		Error []struct{ Key, Code string }
 	}
-	if err = xml.Unmarshal(answer, &out); len(out.Error) > 0 {
+	err = xml.Unmarshal(answer, &out)
+	if len(out.Error) > 0 {
 		return api.Errorf(api.CodeConflict, "AWS does not delete %q in the bucket %s: %s; %s", out.Error[0].Key, b.name,
 			out.Error[0].Code, advise(out.Error[0].Code))
 	}

@@ -89,7 +89,8 @@ func (s *Stack) events(ctx context.Context, st status) (all []event, err error) 
 		if i := slices.IndexFunc(all, event.begins); i >= 0 {
 			all, out.Next = all[:i], ""
 		}
-		if in["NextToken"] = out.Next; out.Next == "" {
+		in["NextToken"] = out.Next
+		if out.Next == "" {
 			slices.Reverse(all)
 			return all, nil
 		}

@@ -130,7 +130,8 @@ func (s *Stack) zones(ctx context.Context, set *Settings) ([]string, error) {
 	zones := slices.DeleteFunc(offers[0].Zones, func(zone string) bool {
 		return !slices.Contains(offers[1].Zones, zone) || len(zone) != len(s.Region)+1 // local zones have longer names
 	})
-	if slices.Sort(zones); len(zones) < 2 {
+	slices.Sort(zones)
+	if len(zones) < 2 {
 		return nil, api.Errorf(api.CodeInvalid, "%s has %s with both %s and %s, and a rack needs two; choose others with "+
 			"--server-type and --node-type", s.Region, shell.Count(len(zones), "zone"), set.ServerType, set.NodeType)
 	}

@@ -27,8 +27,10 @@ func (w *World) followMoves(v *state.View, k api.ServiceKey) {
 			data = fmt.Sprintf("copy %d of %s", r.Slot, data)
 		}
 		if m := w.moves[data]; m != nil && m.record.ID == r.ID && !m.isOpen(r) {
-			if delete(w.moves, data); r.Current.Number == m.record.Move.Into.Number {
-				if w.volumes[data] = r.Current.Node; !m.copied {
+			delete(w.moves, data)
+			if r.Current.Number == m.record.Move.Into.Number {
+				w.volumes[data] = r.Current.Node
+				if !m.copied {
 					w.fail("%s is in use on %s, and was not copied", data, r.Current.Node)
 				}
 			}

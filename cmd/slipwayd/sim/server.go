@@ -256,7 +256,8 @@ func (s *Server) pass() {
 		s.w.checkRoutes(v, e.Command)
 	}
 	s.w.Passes++
-	if s.due = steps.Sooner(s.due, wake); ch.All {
+	s.due = steps.Sooner(s.due, wake)
+	if ch.All {
 		s.due = wake
 	}
 	if !s.due.IsZero() {

@@ -32,7 +32,8 @@ func Read(ctx context.Context, u console.Upload) (*console.Source, error) {
 	}
 	src := &console.Source{File: m.Name, Manifest: m.Text}
 	if c := m.Compose; c != nil {
-		if src.Set, src.Notes = c.Set, c.Notes; len(c.Kept) > 0 {
+		src.Set, src.Notes = c.Set, c.Notes
+		if len(c.Kept) > 0 {
 			src.Notes = append(src.Notes, "the app keeps its own values of "+strings.Join(c.Kept, ", ")+
 				", which differ from those in the source")
 		}
@@ -143,7 +144,8 @@ func Child() {
 	}
 	var a answer
 	app, err := convert(os.Stdin)
-	if a.App = app; err != nil {
+	a.App = app
+	if err != nil {
 		a = answer{Problem: err.Error()}
 	}
 	if json.NewEncoder(os.Stdout).Encode(a) != nil {

@@ -59,7 +59,8 @@ func (w *writer) session() error {
 		ctx, cancel := context.WithTimeout(context.Background(), w.patience)
 		results, err := conn.Exec(ctx, "INSERT INTO entries VALUES ('"+row+
 			"') RETURNING substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)").ReadAll()
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 		_, err = fmt.Fprintln(w.acks, row, string(results[0].Rows[0][0]), sent.UnixNano(), time.Now().UnixNano())

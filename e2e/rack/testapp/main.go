@@ -99,7 +99,8 @@ func handler(version string) http.Handler {
 	mux.HandleFunc("/empty", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, os.Remove("/data/fill")) })
 	mux.HandleFunc("/echo", echo)
 	mux.HandleFunc("/verify", func(w http.ResponseWriter, r *http.Request) { // as forward auth
-		if w.Header().Set("Remote-User", "anna"); r.Header.Get("Cookie") != "session=anna" {
+		w.Header().Set("Remote-User", "anna")
+		if r.Header.Get("Cookie") != "session=anna" {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 	})

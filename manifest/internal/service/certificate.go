@@ -15,7 +15,8 @@ func (l *Loader) certificate(spec *api.ServiceSpec, n *tree.Node) {
 	if l.NoBalancers {
 		return
 	}
-	if spec.Certificate = n.Get("id").String(""); text == nil {
+	spec.Certificate = n.Get("id").String("")
+	if text == nil {
 		return
 	}
 	d, err := time.ParseDuration(text.String(""))

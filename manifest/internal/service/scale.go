@@ -160,7 +160,8 @@ func (l *Loader) checkScale(spec *api.ServiceSpec, s *tree.Node) {
 				path = most.Path
 			}
 			l.NotActing(path)
-			if l.Instead(path, "without a target the minimum runs; add one, such as targets: {cpu: 70}"); spec.Agent {
+			l.Instead(path, "without a target the minimum runs; add one, such as targets: {cpu: 70}")
+			if spec.Agent {
 				l.Instead(path, "an agent runs once per node")
 			}
 		}

@@ -270,7 +270,8 @@ func insertOrCut[T any](all []T, at int, x T) (left, right []T) {
 	cut := pageMax / 2
 	right = append(make([]T, 0, pageMax), all[cut:]...)
 	clear(all[cut:])
-	if left = all[:cut]; at <= cut {
+	left = all[:cut]
+	if at <= cut {
 		return insert(left, at, x), right
 	}
 	return left, insert(right, at-cut, x)

@@ -92,7 +92,8 @@ func (s Set) Rest(n int) (out Set) {
 func (s Set) String() string {
 	parts := make([]string, len(s))
 	for i, r := range s {
-		if parts[i] = strconv.Itoa(int(r[0])); r[1] > r[0] {
+		parts[i] = strconv.Itoa(int(r[0]))
+		if r[1] > r[0] {
 			parts[i] += "-" + strconv.Itoa(int(r[1]))
 		}
 	}

@@ -23,7 +23,10 @@ func (s Sender) mail(ctx context.Context, r *Receiver, m *api.Message) error {
 	domain := strings.TrimSuffix(r.from[strings.LastIndexByte(r.from, '@'):], ">")
 	if m.Type == api.MessageTrouble {
 		letter.SetMessageIDWithValue(m.Incident + domain)
-	} else if letter.SetMessageIDWithValue(m.ID + domain); m.Incident != "" {
+	} else {
+		letter.SetMessageIDWithValue(m.ID + domain)
+	}
+	if m.Type != api.MessageTrouble && m.Incident != "" {
 		letter.SetGenHeader(mail.HeaderInReplyTo, "<"+m.Incident+domain+">")
 		letter.SetGenHeader(mail.HeaderReferences, "<"+m.Incident+domain+">")
 	}
@@ -41,7 +44,8 @@ func (s Sender) mail(ctx context.Context, r *Receiver, m *api.Message) error {
 	}()
 	options := r.mailOptions(func(dial context.Context, network, addr string) (net.Conn, error) {
 		conn, err := s.dial(dial, network, addr)
-		if open = conn; err == nil {
+		open = conn
+		if err == nil {
 			context.AfterFunc(ctx, func() { conn.Close() })
 		}
 		return conn, err

@@ -83,7 +83,8 @@ func markdown(m *api.Message, limit int) string {
 		if strings.ContainsRune("\\`*_~[]<>|#&!", r) {
 			head.WriteByte('\\')
 		}
-		if head.WriteRune(r); r == '@' {
+		head.WriteRune(r)
+		if r == '@' {
 			head.WriteString(gap)
 		}
 	}

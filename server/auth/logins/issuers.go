@@ -164,7 +164,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		defer cancel()
 		d.fetch(r.WithContext(ctx))
 	}
-	if <-d.done; d.err != nil {
+	<-d.done
+	if d.err != nil {
 		return nil, d.err
 	}
 	answer := d.head
@@ -186,7 +187,8 @@ func (t *transport) share(address string, d *document) *document {
 func (d *document) fetch(r *http.Request) {
 	defer close(d.done)
 	answer, err := http.DefaultTransport.RoundTrip(r)
-	if d.err = err; err != nil {
+	d.err = err
+	if err != nil {
 		return
 	}
 	defer answer.Body.Close()

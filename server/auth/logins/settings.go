@@ -99,7 +99,8 @@ func jobRule(j api.JobRule) (_ api.JobRule, why string) {
 	if j.Host == api.JobGitLab {
 		issuer, events = "https://gitlab.com", []string{"push", "web"}
 	}
-	if j.Issuer = cmp.Or(j.Issuer, issuer); len(j.Events) == 0 {
+	j.Issuer = cmp.Or(j.Issuer, issuer)
+	if len(j.Events) == 0 {
 		j.Events = events
 	}
 	wrongRef := func(ref string) bool {

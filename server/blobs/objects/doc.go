@@ -6,8 +6,8 @@
 //
 // A rack with several servers copies every source to all of them: Spread does it before an upload is acknowledged, and
 // Fetch gets what is missing later. Handler serves the other servers, but only with objects that this server has. The
-// implementation of Peers, in server/blobs/registry, downloads from peers: it resumes, verifies, and switches to another
-// peer if necessary.
+// implementation of Peers, in server/blobs/registry, downloads from peers: it resumes, verifies, and switches to
+// another peer if necessary.
 //
 // Memory use does not depend on the size of an object. The package starts no goroutines, and a Store is safe for
 // concurrent use. The caller of Collect decides which objects are still needed.

@@ -36,7 +36,8 @@ func refuseReferrers(w http.ResponseWriter, req *http.Request) bool {
 func (r *Registry) refuseUnsupported(w http.ResponseWriter, req *http.Request) bool {
 	why := ""
 	if m := manifestPath.FindStringSubmatch(req.URL.Path); m != nil && r.may(req, m[1], ActionPush) {
-		if why = unsupportedManifest(req); otherDigest.MatchString(m[2]) {
+		why = unsupportedManifest(req)
+		if otherDigest.MatchString(m[2]) {
 			why = onlySHA256
 		}
 	} else if m := uploadsPath.FindStringSubmatch(req.URL.Path); m != nil {

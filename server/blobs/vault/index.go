@@ -22,7 +22,8 @@ func (s *Store) load() error {
 		if order := e.Version.compare(old.Version); twice && (order < 0 || order == 0 && old.held) {
 			return os.Remove(s.at(e))
 		}
-		if s.set(e); twice {
+		s.set(e)
+		if twice {
 			return os.Remove(s.at(old))
 		}
 		return nil
@@ -56,7 +57,8 @@ func (s *Store) entries(keep func(entry) bool) (all []entry) {
 // set puts an entry into the index. The caller has the lock.
 func (s *Store) set(e entry) {
 	old, had := s.index.Set(e.Name, e)
-	if s.sums[shardOf(e.Name)] ^= e.sum(); had {
+	s.sums[shardOf(e.Name)] ^= e.sum()
+	if had {
 		s.sums[shardOf(e.Name)] ^= old.sum()
 		delete(s.lost, old.id)
 	}
@@ -122,7 +124,8 @@ func (s *Store) recordBatch(term uint64, batch []change, dirs map[string]bool) (
 		if err := s.place(c); err != nil {
 			return nil, err
 		}
-		if s.set(c.entry); had && order == 0 {
+		s.set(c.entry)
+		if had && order == 0 {
 			_ = os.Remove(s.at(old)) // a marker, whose name may be needed again at once; load removes it otherwise
 		} else if had {
 			outdated = append(outdated, s.at(old))

@@ -69,10 +69,10 @@ func (m *Mirror) Run(ctx context.Context) {
 			workers.Go(func() { m.work(ctx, l) })
 		}
 	}
-	for wait := retryMin; m.begin(ctx) != nil && pause(ctx, wait, nil); {
+	for wait := retryMin; m.begin(ctx) != nil && sleep(ctx, wait, nil); {
 		wait = min(2*wait, retryMax)
 	}
-	for pause(ctx, exchangeEvery, nil) {
+	for sleep(ctx, exchangeEvery, nil) {
 		if err := m.tidy(ctx); err != nil && ctx.Err() == nil {
 			m.store.cfg.Log.Warn("removed files are still in the bucket", "err", err)
 		}
@@ -118,7 +118,8 @@ func (m *Mirror) holds(i id) bool { return m != nil && !m.has[i].IsZero() }
 // changed notes that an entry has replaced another one, which may be empty. The caller has the lock.
 func (m *Mirror) changed(old, e entry) {
 	if old.id != e.id {
-		if delete(m.waiting, old.id); m.holds(old.id) {
+		delete(m.waiting, old.id)
+		if m.holds(old.id) {
 			delete(m.has, old.id)
 			m.stale[old.id] = time.Now()
 		}
@@ -154,7 +155,7 @@ func (m *Mirror) work(ctx context.Context, l *lane) {
 	for wait := retryMin; ctx.Err() == nil; {
 		i, ok := m.take(l)
 		if !ok {
-			pause(ctx, time.Hour, l.filled)
+			sleep(ctx, time.Hour, l.filled)
 			continue
 		}
 		err := m.upload(ctx, i)
@@ -162,7 +163,7 @@ func (m *Mirror) work(ctx context.Context, l *lane) {
 			wait = retryMin
 			continue
 		}
-		pause(ctx, wait, nil)
+		sleep(ctx, wait, nil)
 		wait = min(2*wait, retryMax)
 	}
 }

@@ -25,7 +25,8 @@ func (m *Mirror) Check(ctx context.Context, due func(name string) bool) (bad []s
 		if !errors.Is(err, ErrDamaged) && api.CodeOf(err) != api.CodeNotFound {
 			return bad, err
 		}
-		if s.mu.Lock(); m.holds(e.id) { // else it was removed meanwhile
+		s.mu.Lock()
+		if m.holds(e.id) { // else it was removed meanwhile
 			bad = append(bad, e.Name)
 			m.lacks(e.id)
 		}

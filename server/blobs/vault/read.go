@@ -127,7 +127,8 @@ func (r *reader) next() error {
 // drop gives up the first source.
 func (r *reader) drop(why error) {
 	r.closeSource()
-	if r.failed.add(r.sources[0], why); r.sources[0].local {
+	r.failed.add(r.sources[0], why)
+	if r.sources[0].local {
 		r.store.distrust(r.id, why)
 	}
 	r.sources = r.sources[1:]
@@ -144,11 +145,13 @@ func (r *reader) closeSource() {
 func (r *reader) Read(p []byte) (int, error) {
 	for r.err == nil {
 		n, err := r.plain.Read(p)
-		if r.offset += int64(n); err == nil || err == io.EOF {
+		r.offset += int64(n)
+		if err == nil || err == io.EOF {
 			return n, err
 		}
 		r.drop(err)
-		if r.err = r.next(); n > 0 {
+		r.err = r.next()
+		if n > 0 {
 			return n, nil
 		}
 	}

@@ -27,19 +27,19 @@ func (s *Store) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	loops.Go(func() {
-		for ok := true; ok; ok = pause(ctx, exchangeEvery, s.woken) {
+		for ok := true; ok; ok = sleep(ctx, exchangeEvery, s.woken) {
 			if err := s.repair(ctx); err != nil && ctx.Err() == nil {
 				s.cfg.Log.Warn("files of the vault are missing on this server", "err", err)
 			}
 		}
 	})
 	loops.Go(func() {
-		for pause(ctx, time.Hour, nil) {
+		for sleep(ctx, time.Hour, nil) {
 			s.scrub(ctx, func(name string) bool { return Due(name, time.Now(), 24) })
 		}
 	})
 	// A server that has just started may not know the others yet, so the first rounds come sooner.
-	for wait := time.Second; pause(ctx, wait, nil); wait = min(4*wait, exchangeEvery) {
+	for wait := time.Second; sleep(ctx, wait, nil); wait = min(4*wait, exchangeEvery) {
 		if err := s.exchange(ctx, time.Now()); err != nil {
 			s.cfg.Log.Warn("changes of the vault not recorded", "err", err)
 		}
@@ -52,8 +52,8 @@ func Due(name string, now time.Time, hours int) bool {
 	return int64(hashOf(name)%uint32(hours)) == now.Unix()/3600%int64(hours)
 }
 
-// pause waits for a time or a value, and reports whether ctx still lasts.
-func pause(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
+// sleep waits for a time or a value, and reports whether ctx still lasts.
+func sleep(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

@@ -52,7 +52,8 @@ func Estimate(v *state.View, j *state.Job, now time.Time) (e api.JobEstimate) {
 		work := divide(v, c, open, all, now)
 		mine := slices.IndexFunc(all, func(o *outlook) bool { return o.ID == j.ID })
 		if len(work[mine].On) > 0 && j.Started.IsZero() && e.Start.IsZero() {
-			if e.Start = at; round == 0 && j.Wait.Kind != "" && j.Wait.Kind != api.WaitBuild {
+			e.Start = at
+			if round == 0 && j.Wait.Kind != "" && j.Wait.Kind != api.WaitBuild {
 				e.Start = firstEnd(v, all, now) // its share is in use
 			}
 		}
@@ -64,7 +65,8 @@ func Estimate(v *state.View, j *state.Job, now time.Time) (e api.JobEstimate) {
 			}
 			return e
 		}
-		if at = at.Add(seconds(takes)); first == mine {
+		at = at.Add(seconds(takes))
+		if first == mine {
 			each := seconds(all[mine].each)
 			if e.End = at; !e.Start.IsZero() && e.End.Before(e.Start.Add(each)) {
 				e.End = e.Start.Add(each)
@@ -73,7 +75,8 @@ func Estimate(v *state.View, j *state.Job, now time.Time) (e api.JobEstimate) {
 			return e
 		}
 		for i, o := range all {
-			if budget -= len(work[i].On); o.each > 0 {
+			budget -= len(work[i].On)
+			if o.each > 0 {
 				o.left = max(0.01, o.left-takes/o.each*float64(len(work[i].On)))
 			}
 		}

@@ -52,7 +52,8 @@ func newLimits(v *state.View, open []*state.Job, empty bool) *limits {
 			t = &team{room: v.RoomOf(of)}
 			t.whole, l.teams[of.Name] = t.room, t
 		}
-		if t.whole = t.whole.After(reserved(j, -j.Counts.Running)); empty {
+		t.whole = t.whole.After(reserved(j, -j.Counts.Running))
+		if empty {
 			t.room = t.whole
 		}
 	}

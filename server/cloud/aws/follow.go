@@ -148,7 +148,8 @@ func (t *loop) refresh(ctx context.Context, from *reader, held *state.CloudValue
 	if len(cmd.Variables) > 0 {
 		cmd.Problem = held.Problem // an event tells one thing; the next time tells the other
 	}
-	if cmd.Sealed, err = t.Secrets.SealValues(held.App, next); len(next) == 0 {
+	cmd.Sealed, err = t.Secrets.SealValues(held.App, next)
+	if len(next) == 0 {
 		cmd.Sealed = nil
 	}
 	return cmd, err

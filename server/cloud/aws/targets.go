@@ -107,7 +107,8 @@ func (t *Targets) pool(ctx context.Context, of *state.TargetGroups) {
 		last, again := t.failed[arn]
 		if !again || t.Now().Sub(last.at) >= targetsAgain {
 			last.err = t.group(ctx, of.Pool, arn)
-			if delete(t.failed, arn); last.err != nil {
+			delete(t.failed, arn)
+			if last.err != nil {
 				t.failed[arn] = failure{t.Now(), last.err}
 			}
 		}

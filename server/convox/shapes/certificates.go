@@ -23,7 +23,8 @@ func FindCertificate(list []api.Certificate, domains, duration string) (out Cert
 		if i < 0 {
 			return out, whyNotRequested(list, host)
 		}
-		if hosts = append(hosts, host); first == nil || list[i].Until.Before(first.Until) {
+		hosts = append(hosts, host)
+		if first == nil || list[i].Until.Before(first.Until) {
 			first = &list[i]
 		}
 	}

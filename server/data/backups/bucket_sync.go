@@ -15,7 +15,7 @@ import (
 	"slipway/server/term"
 )
 
-// Bucket stores archives outside the rack.
+// Bucket stores files outside the rack.
 type Bucket interface {
 	Put(ctx context.Context, name string, r io.Reader, size int64) error
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
@@ -129,7 +129,7 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 	return errors.Join(lost, r.dropLeftovers(ctx, v, s.URL(), bucket))
 }
 
-// upload stores an archive and reads it back. Only then does it count as stored.
+// upload stores a file and reads it back. Only then does it count as stored.
 func (r *Runner) upload(ctx context.Context, bucket Bucket, folder string, b *api.Backup, f *os.File) error {
 	name := folder + state.BackupName(b)
 	info, err := f.Stat()
@@ -146,7 +146,7 @@ func (r *Runner) upload(ctx context.Context, bucket Bucket, folder string, b *ap
 	return err
 }
 
-// dropLeftovers removes the archives that the rack has removed. Those in another bucket stay there.
+// dropLeftovers removes the files that the rack has removed. Those in another bucket stay there.
 func (r *Runner) dropLeftovers(ctx context.Context, v *state.View, url string, bucket Bucket) error {
 	var gone []string
 	var failed error
@@ -165,7 +165,7 @@ func (r *Runner) dropLeftovers(ctx context.Context, v *state.View, url string, b
 	return failed
 }
 
-// open returns the archive of a backup from this server, from another one, or from the bucket.
+// open returns the file of a backup from this server, from another one, or from the bucket.
 func (r *Runner) open(ctx context.Context, b *api.Backup) (*os.File, error) {
 	f, err := r.cfg.Objects.Open(b.Digest)
 	if api.CodeOf(err) != api.CodeNotFound {
@@ -181,7 +181,7 @@ func (r *Runner) open(ctx context.Context, b *api.Backup) (*os.File, error) {
 	return r.cfg.Objects.Open(b.Digest)
 }
 
-// download copies an archive that no server has from the bucket to this server. A rack that was restored also looks in
+// download copies a file that no server has from the bucket to this server. A rack that was restored also looks in
 // the folders of the racks before it.
 func (r *Runner) download(ctx context.Context, b *api.Backup) error {
 	v := r.cfg.Store.View()
@@ -201,7 +201,8 @@ func (r *Runner) download(ctx context.Context, b *api.Backup) error {
 			return err
 		}
 		digest, _, err := r.cfg.Objects.Put(ctx, in, 1<<62)
-		if in.Close(); err == nil && digest != b.Digest {
+		in.Close()
+		if err == nil && digest != b.Digest {
 			err = damagedError{fmt.Errorf("what bucket %s has is not what was stored there", s.URL())}
 		}
 		if err == nil {

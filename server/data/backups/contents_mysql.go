@@ -41,7 +41,8 @@ func (d *mysqlDump) read(c *contents, in *lines, line, part, _ string) {
 		d.program, d.named = line != "DELIMITER ;", false
 	case d.program:
 		if m := mysqlProgram.FindStringSubmatch(line); m != nil && !d.named {
-			if d.named = true; !mysqlEnds.MatchString(line) {
+			d.named = true
+			if !mysqlEnds.MatchString(line) {
 				c.add(object{d.database, strings.ToLower(m[1]), strings.ReplaceAll(m[2], "`", "")}, 1, 0)
 			}
 		}

@@ -83,7 +83,8 @@ func (d *postgresDump) readRows(c *contents, in *lines, statement string) {
 			for rest, tab := in.piece, true; tab; {
 				var value []byte
 				value, rest, tab = bytes.Cut(rest, []byte("\t"))
-				if h.Write(value); tab {
+				h.Write(value)
+				if tab {
 					endValue()
 				}
 			}

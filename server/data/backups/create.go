@@ -28,8 +28,8 @@ func running(v *state.View, k api.ServiceKey) (*api.Process, error) {
 // beginsMax is how often work on a database is begun, if the rack stops the database each time.
 const beginsMax = 3
 
-// whenServed calls work with the primary of a database, when that does not restart. If the rack stops it meanwhile, work
-// is called again with the next one.
+// whenServed calls work with the primary of a database, when that does not restart. If the rack stops it meanwhile,
+// work is called again with the next one.
 func (r *Runner) whenServed(ctx context.Context, k api.ServiceKey, work func(*api.Process) error) error {
 	serves := func(v *state.View) bool {
 		return !slices.ContainsFunc(v.RecordedVolumes(k),
@@ -75,7 +75,7 @@ func (r *Runner) create(ctx context.Context, p *api.Process, b *api.Backup) erro
 	if err != nil {
 		return err
 	}
-	archive, in := io.Pipe()
+	file, in := io.Pipe()
 	written := make(chan struct{})
 	dumped := &counter{}
 	go func() {
@@ -85,8 +85,8 @@ func (r *Runner) create(ctx context.Context, p *api.Process, b *api.Backup) erro
 			return r.shell(ctx, p, script, nil, dumped)
 		}, count))
 	}()
-	b.Digest, b.Size, err = r.cfg.Objects.Put(ctx, &quotaReader{r: archive, left: free / 2, free: free}, 1<<62)
-	archive.CloseWithError(errors.Join(err, io.ErrClosedPipe))
+	b.Digest, b.Size, err = r.cfg.Objects.Put(ctx, &quotaReader{r: file, left: free / 2, free: free}, 1<<62)
+	file.CloseWithError(errors.Join(err, io.ErrClosedPipe))
 	<-written
 	if err != nil {
 		return fmt.Errorf("dump %s: %w", b.Resource, err)
@@ -98,7 +98,7 @@ func (r *Runner) create(ctx context.Context, p *api.Process, b *api.Backup) erro
 	return r.cfg.Secrets.SealBackup(b, key.String())
 }
 
-// method returns the script that dumps a resource, and the function for the row counts at the end of the archive. Only
+// method returns the script that dumps a resource, and the function for the row counts at the end of the file. Only
 // older servers read these, and they cannot load a whole server. So until the rack has a format that keeps them out,
 // backups are as those servers make them. It records in b which kind that is.
 func (r *Runner) method(

@@ -99,8 +99,8 @@ func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 	})
 }
 
-// fillWith starts the helper that fills a generation, calls load, and shuts the helper down. One that was killed may not
-// have written all that it has accepted. If anything fails, the state stops the helper.
+// fillWith starts the helper that fills a generation, calls load, and shuts the helper down. One that was killed may
+// not have written all that it has accepted. If anything fails, the state stops the helper.
 func (r *Runner) fillWith(ctx context.Context, h helper.Helper, load func(context.Context, *api.Process) error) error {
 	p, err := r.helpers.Start(ctx, h)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"slipway/server/term"
 )
 
-// Objects stores the archives, on every server.
+// Objects stores the files of backups, on every server.
 type Objects interface {
 	Put(ctx context.Context, r io.Reader, limit api.Bytes) (string, api.Bytes, error)
 	Open(digest string) (*os.File, error)

@@ -40,7 +40,7 @@ func (r *Runner) verify(ctx context.Context, b *api.Backup) error {
 	return context.Cause(ctx)
 }
 
-// read opens the archive of a backup, and passes its dump to load.
+// read opens the file of a backup, and passes its dump to load.
 func (r *Runner) read(ctx context.Context, b *api.Backup, load func(io.Reader) error) (rows, error) {
 	secret, err := r.cfg.Secrets.Backup(b)
 	if err != nil {

@@ -1,8 +1,8 @@
 // Package helper lets the leader work inside processes: it runs scripts there, and connects to their databases. Both go
 // over streams that the agents open, so the servers need no route to a process.
 //
-// A helper is a process that the leader starts for such work: to try a backup, to load one, or to rehearse a deployment.
-// It is of no use to the next leader, which does not know how far the work has come, and stops it.
+// A helper is a process that the leader starts for such work: to try a backup, to load one, or to rehearse a
+// deployment. It is of no use to the next leader, which does not know how far the work has come, and stops it.
 package helper
 
 import (

@@ -76,7 +76,7 @@ func (l Leader) Run(ctx context.Context, h Helper, work func(context.Context, *a
 // Start creates a helper, and returns it when it runs. The error may be an EndedError or a LateError.
 func (l Leader) Start(ctx context.Context, h Helper) (*api.Process, error) {
 	err := term.Do(ctx, l.Store, l.Now, h.Create)
-	if _, created := l.Store.View().Process(h.ID); err != nil && !created { // an attempt without an answer may have done it
+	if _, created := l.Store.View().Process(h.ID); err != nil && !created { // a lost answer may hide a success
 		return nil, err
 	}
 	p, err := l.Await(ctx, h.ID, StartMax, func(p *api.Process) bool {

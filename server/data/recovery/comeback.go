@@ -69,7 +69,8 @@ func review(v *state.View, c api.Comeback) (api.Comeback, *api.VolumeRecord) {
 		last = &c.Attempts[len(c.Attempts)-1]
 	}
 	if _, placed := v.Node(r.Current.Node); placed || r.Current.Node == "" {
-		if c.Status = api.RestoreDone; r.Current.Number != last.Generation || last.Failure != "" {
+		c.Status = api.RestoreDone
+		if r.Current.Number != last.Generation || last.Failure != "" {
 			c.Attempts = append(c.Attempts, api.Attempt{From: "what a user chose", Generation: r.Current.Number})
 			c.Message = ""
 		} else if b := r.Backup(r.Current.Backup); b != nil { // the vault may have had a newer one than the state

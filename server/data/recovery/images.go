@@ -322,7 +322,8 @@ func (s *imageShelf) check(ctx context.Context, due func(string) bool) (bad []st
 		sizes[o.Name] = o.Size
 	}
 	for _, d := range slices.Sorted(maps.Keys(expected)) {
-		if err = nil; sizes[fileOf(d)] != expected[d].size || due(d) {
+		err = nil
+		if sizes[fileOf(d)] != expected[d].size || due(d) {
 			err = s.readBack(ctx, d)
 		}
 		if err != nil && !spoiled(err) {

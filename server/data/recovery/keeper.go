@@ -130,7 +130,8 @@ func (k *Keeper) keep(ctx context.Context, v *state.View) error {
 func (k *Keeper) cannotBegin(ctx context.Context, v *state.View, why error) {
 	if k.cfg.Store.View().Recovery().Status.Problem == "" {
 		status := api.BucketStatus{At: time.Now(), Problem: why.Error(), Failing: time.Now()}
-		why = errors.Join(why, term.Try(ctx, k.cfg.Store, time.Now, state.NoteBucket{Life: v.Recovery().Life.ID, Status: status}))
+		note := state.NoteBucket{Life: v.Recovery().Life.ID, Status: status}
+		why = errors.Join(why, term.Try(ctx, k.cfg.Store, time.Now, note))
 	}
 	k.cfg.Log.Warn("nothing is written to the bucket", "err", why)
 }
@@ -167,8 +168,8 @@ func (k *Keeper) Check(ctx context.Context) error {
 	return s.note(ctx)
 }
 
-// rest waits for a time or a value, and reports whether ctx still lasts.
-func rest(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
+// sleep waits for a time or a value, and reports whether ctx still lasts.
+func sleep(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

@@ -181,11 +181,13 @@ func (s *session) mark(ctx context.Context, foreign *int) error {
 	if err := s.at.writeMark(ctx, mine); err != nil {
 		return err
 	}
-	if *foreign++; old.Writer == s.writer || old.Writer == "" {
+	*foreign++
+	if old.Writer == s.writer || old.Writer == "" {
 		*foreign = 0
 	}
 	if *foreign > 2 {
-		return term.Try(ctx, s.cfg.Store, time.Now, state.BeginLife{ID: newLife(s.cfg.Rand()), Epoch: s.cfg.Epoch, Twin: true})
+		return term.Try(ctx, s.cfg.Store, time.Now,
+			state.BeginLife{ID: newLife(s.cfg.Rand()), Epoch: s.cfg.Epoch, Twin: true})
 	}
 	return s.findTwins(ctx)
 }

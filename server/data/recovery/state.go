@@ -199,7 +199,8 @@ func (s *session) stored(name stored, sum [32]byte, saved *outline, lost []strin
 		s.saved, s.unsaved = nil, name.at
 		return nil
 	}
-	if s.saved, s.unsaved = saved, (time.Time{}); !s.images.whole() { // a check has just found damage
+	s.saved, s.unsaved = saved, (time.Time{})
+	if !s.images.whole() { // a check has just found damage
 		s.saved, s.unsaved = nil, name.at
 	}
 	kept = kept[max(0, len(kept)-statesKept):]

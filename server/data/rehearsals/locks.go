@@ -101,7 +101,8 @@ func (r *rehearsal) watchLocks(ctx context.Context, p *api.Process, script strin
 		scanner := bufio.NewScanner(lines)
 		for scanner.Scan() {
 			before := found.looks
-			if found.add(scanner.Bytes()); before == 0 && found.looks == 1 {
+			found.add(scanner.Bytes())
+			if before == 0 && found.looks == 1 {
 				close(first)
 			}
 		}

@@ -205,5 +205,6 @@ func (r *rehearsal) say(ctx context.Context, doing string) error {
 func (r *rehearsal) put(ctx context.Context) error {
 	result := r.result
 	result.Copies, result.Old = slices.Clone(result.Copies), slices.Clone(result.Old) // the state may keep them
-	return term.Do(ctx, r.Store, r.Now, state.PutRehearsal{Deployment: r.deployment.ID, Rehearsal: result, Failure: r.failure})
+	return term.Do(ctx, r.Store, r.Now,
+		state.PutRehearsal{Deployment: r.deployment.ID, Rehearsal: result, Failure: r.failure})
 }

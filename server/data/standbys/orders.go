@@ -107,7 +107,8 @@ func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer,
 	rows, err := c.ask(ctx, o.Process, pollQuery)
 	for i, row := range rows {
 		position, garbled := strconv.ParseUint(string(row[1]), 10, 64)
-		if err = errors.Join(err, garbled); i == len(rows)-1 {
+		err = errors.Join(err, garbled)
+		if i == len(rows)-1 {
 			a.Obeys, a.Position = string(row[0]) == waitsFor(o), standbys.Position(position)
 			break
 		}

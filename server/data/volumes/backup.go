@@ -31,7 +31,8 @@ func (r *runner) runBackup(ctx context.Context, record *api.VolumeRecord) error 
 			return err
 		}
 		r.prove(ctx, now, d)
-		if d.Backup.Ended = r.Now(); ctx.Err() != nil {
+		d.Backup.Ended = r.Now()
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if err := r.shelf(record.ID).describe(ctx, d); err != nil {

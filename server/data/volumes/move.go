@@ -58,7 +58,8 @@ func (m *move) run(ctx context.Context, record *api.VolumeRecord) error {
 // begin connects to both nodes, and copies while the service runs.
 func (m *move) begin(ctx context.Context, record *api.VolumeRecord) error {
 	number := record.Move.Into.Number
-	if err := term.Try(ctx, m.Store, m.Now, state.StartMove{App: record.App, Volume: record.ID, Generation: number}); err != nil {
+	start := state.StartMove{App: record.App, Volume: record.ID, Generation: number}
+	if err := term.Try(ctx, m.Store, m.Now, start); err != nil {
 		return err
 	}
 	record, ok := m.Store.View().Volume(record.App, record.ID)

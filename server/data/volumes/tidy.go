@@ -100,7 +100,8 @@ func (r *runner) sweep(
 	for id, all := range names {
 		record := cmp.Or(records[id], &api.VolumeRecord{ID: id})
 		needed, err := r.shelf(id).needed(ctx, record)
-		if failed = errors.Join(failed, err); err != nil || record.BackingUp() != nil || isRead(v, id) {
+		failed = errors.Join(failed, err)
+		if err != nil || record.BackingUp() != nil || isRead(v, id) {
 			keepTimes(unused, before, all)
 			continue
 		}

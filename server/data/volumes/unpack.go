@@ -137,7 +137,8 @@ type openPack struct {
 
 // read returns a compressed chunk, which is valid until the next call.
 func (p *packReader) read(ctx context.Context, c filetree.Chunk) ([]byte, error) {
-	if c.Offset = 0; c == p.last {
+	c.Offset = 0
+	if c == p.last {
 		return p.data, nil
 	}
 	pack, err := p.before(ctx, c)
@@ -148,7 +149,8 @@ func (p *packReader) read(ctx context.Context, c filetree.Chunk) ([]byte, error)
 	if _, err = io.CopyN(io.Discard, pack, int64(c.At-pack.at)); err == nil {
 		_, err = io.ReadFull(pack, p.data)
 	}
-	if pack.at = c.At + c.Stored; errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	pack.at = c.At + c.Stored
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = filetree.Damaged("%s is cut off", p.pack(c.Pack))
 	}
 	return p.data, err

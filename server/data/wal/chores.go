@@ -155,7 +155,8 @@ func (c *chores) createBase(ctx context.Context, s *stream) (b *base, err error)
 	now := c.cfg.Now()
 	c.last, c.baseAfter = s, now.Add(time.Minute)
 	c.with(func() {
-		if c.said.BaseFailed = setback(c.said.BaseFailed, now, err); err != nil {
+		c.said.BaseFailed = setback(c.said.BaseFailed, now, err)
+		if err != nil {
 			c.baseAfter = now.Add(min(max(now.Sub(c.said.BaseFailed.Since), 10*time.Second), againAfter))
 		}
 	})

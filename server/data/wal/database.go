@@ -107,7 +107,8 @@ func prepare(ctx context.Context, db database) (s settings, err error) {
 		if n, _ := fmt.Sscan(strings.Join(row, " "), &segment, &held); n < 2 {
 			return errOld
 		}
-		if s = (settings{lsn(segment), api.Bytes(held)}); held < 0 {
+		s = (settings{lsn(segment), api.Bytes(held)})
+		if held < 0 {
 			if s.held, err = limitSlots(ctx, db, q); err != nil {
 				return fmt.Errorf("limit the WAL that it keeps: %w", err)
 			}

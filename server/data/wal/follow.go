@@ -93,7 +93,8 @@ func (f *follower) report(ctx context.Context, s *stream, behind error) {
 	var began, changed bool
 	f.with(func() {
 		began, changed = f.stream != s, (f.said.Stalled == nil) != (behind == nil)
-		if f.stream = s; changed {
+		f.stream = s
+		if changed {
 			f.said.Stalled = setback(nil, f.cfg.Now(), behind)
 		}
 	})

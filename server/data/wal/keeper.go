@@ -171,9 +171,11 @@ func (k *keeper) note(ctx context.Context, gap string) {
 	} else if a.Base != nil {
 		a.Base = new(*a.Base)
 	}
-	if k.complete(&a); gap != "" || !reflect.DeepEqual(a, old) {
+	k.complete(&a)
+	if gap != "" || !reflect.DeepEqual(a, old) {
 		a.Marks = nil
-		err = errors.Join(err, term.Try(ctx, k.cfg.Store, k.cfg.Now, state.NoteArchive{App: k.key.App, Volume: k.id, Archive: a, Gap: gap}))
+		cmd := state.NoteArchive{App: k.key.App, Volume: k.id, Archive: a, Gap: gap}
+		err = errors.Join(err, term.Try(ctx, k.cfg.Store, k.cfg.Now, cmd))
 	}
 	if err != nil && ctx.Err() == nil {
 		k.log.Warn("archive not recorded", "err", err)

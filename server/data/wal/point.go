@@ -13,7 +13,8 @@ func (r reach) point(at time.Time, stop lsn) api.Point {
 	needed := stop
 	for _, p := range r.run.parts {
 		if stop == 0 {
-			if needed = p.to; p.through.After(at) {
+			needed = p.to
+			if p.through.After(at) {
 				break
 			}
 		}

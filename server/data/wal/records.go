@@ -94,7 +94,8 @@ func (r *records) read() (rec record, err error) {
 	}
 	kind, manager := head[16]&0xF0, head[17]
 	r.switched = manager == managerLog && kind == kindSwitch
-	if rec.end = (r.at + 7) &^ 7; manager == managerTransaction {
+	rec.end = (r.at + 7) &^ 7
+	if manager == managerTransaction {
 		rec.commit = commitTime(kind&0x70, head[recordHeader:])
 	}
 	return rec, nil

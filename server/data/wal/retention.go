@@ -17,7 +17,8 @@ const loweredAfter = 3 * day
 func (c catalog) promised(now time.Time) (days int) {
 	for _, h := range slices.Backward(c) {
 		for _, b := range slices.Backward(h.bases) {
-			if days = max(days, b.days); now.Sub(b.ended) >= loweredAfter {
+			days = max(days, b.days)
+			if now.Sub(b.ended) >= loweredAfter {
 				return days
 			}
 		}

@@ -124,7 +124,8 @@ func (r *runReader) Read(p []byte) (int, error) {
 			break
 		}
 		f := <-result
-		if r.rest, r.err = f.wal, f.err; f.err == nil {
+		r.rest, r.err = f.wal, f.err
+		if f.err == nil {
 			r.through = later(r.through, f.through)
 		}
 	}

@@ -151,7 +151,8 @@ func (s *stream) receive(to chan<- message) {
 			m.err = errors.New("the database shuts down")
 		case *pgproto3.ErrorResponse:
 			const noFile = "58P01"
-			if m.err = pgconn.ErrorResponseToPgError(got); got.Code == noFile {
+			m.err = pgconn.ErrorResponseToPgError(got)
+			if got.Code == noFile {
 				m.err = brokenError{"the database has removed WAL before the archive had it"}
 			}
 		default:
@@ -213,7 +214,8 @@ func (s *stream) handle(ctx context.Context, data []byte) error {
 		if s.current() && s.next.at == 0 && s.received() >= s.server.flushed {
 			s.through = later(s.through, s.keepalive)
 		}
-		if s.keepalive = k.ServerTime; len(s.wal) == 0 {
+		s.keepalive = k.ServerTime
+		if len(s.wal) == 0 {
 			s.confirm(ctx)
 			return nil
 		}
@@ -231,7 +233,8 @@ func (s *stream) accept(x pglogrepl.XLogData) error {
 	if !bytes.Equal(x.WALData[:n], s.overlap[:n]) {
 		return brokenError{"the database has other WAL than its archive"}
 	}
-	if s.overlap, s.wal = s.overlap[n:], append(s.wal, x.WALData[n:]...); !s.current() {
+	s.overlap, s.wal = s.overlap[n:], append(s.wal, x.WALData[n:]...)
+	if !s.current() {
 		return nil
 	}
 	if s.received() >= x.ServerWALEnd || s.next.at == 0 {
@@ -265,7 +268,8 @@ func (s *stream) store(ctx context.Context) error {
 	if err := s.archive.putPiece(ctx, s.history, p, s.wal); err != nil {
 		return err
 	}
-	if s.stored, s.wal = (horizon{p.end, p.through}), s.wal[:0]; p.end-p.start < pieceMax {
+	s.stored, s.wal = (horizon{p.end, p.through}), s.wal[:0]
+	if p.end-p.start < pieceMax {
 		s.wal = nil // only a busy database keeps its buffer
 	}
 	return nil

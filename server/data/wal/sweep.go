@@ -63,7 +63,8 @@ func (s *sweeper) look(v *state.View) {
 
 func (s *sweeper) run(ctx context.Context) {
 	for next := time.Hour; ; next = sweepEvery {
-		if s.wake.wait(ctx, next); ctx.Err() != nil {
+		s.wake.wait(ctx, next)
+		if ctx.Err() != nil {
 			return
 		}
 		if err := s.sweep(ctx); err != nil && ctx.Err() == nil {

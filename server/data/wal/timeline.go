@@ -79,7 +79,8 @@ func parsePath(timeline uint32, text string) (p path, restored int, err error) {
 		if len(p) > 0 {
 			p[len(p)-1].timeline = uint32(parent)
 		}
-		if p = append(p, fork{timeline, at}); strings.Join(fields[2:], " ") != promoted {
+		p = append(p, fork{timeline, at})
+		if strings.Join(fields[2:], " ") != promoted {
 			restored = len(p)
 		}
 	}

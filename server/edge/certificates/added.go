@@ -39,7 +39,8 @@ func (r *runner) requestNext(ctx context.Context, v *state.View, plan certificat
 	for i, d := range batch {
 		all.Go(func() {
 			dns := entrance.Check(ctx, r.Resolver, d.Host, fmt.Sprintf("%s.%s.%s", d.Service, d.App, v.Rack().Domain))
-			if here[i] = dns.Here; !dns.Here {
+			here[i] = dns.Here
+			if !dns.Here {
 				r.put(ctx, state.FailCertificate{Host: d.Host, Problem: elsewhere(d.Host, dns), Next: lookAgain(v, d, r.Now())})
 			}
 		})

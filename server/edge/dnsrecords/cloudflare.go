@@ -64,7 +64,8 @@ func (c *cloudflare) List(ctx context.Context) ([]edge.Record, error) {
 		if r.TTL == cloudflareAuto {
 			r.TTL = cloudflareAutoTTL
 		}
-		if c.ids[l.add(r.Type, r.Content, r.TTL)] = r.ID; r.Proxied {
+		c.ids[l.add(r.Type, r.Content, r.TTL)] = r.ID
+		if r.Proxied {
 			return nil, errors.New("the name has a proxied record, and the rack writes plain ones; switch it to DNS only")
 		}
 	}

@@ -52,7 +52,8 @@ func openRFC2136(ctx context.Context, v map[string]string, name string) (Set, er
 
 // ask sends a message. An answer is an error unless it means success, or has one of these codes.
 func (s *nameServer) ask(ctx context.Context, m *dns.Msg, expected ...int) (*dns.Msg, error) {
-	if m.RecursionDesired = false; s.key != "" {
+	m.RecursionDesired = false
+	if s.key != "" {
 		m.SetTsig(s.key, s.algorithm, clockSlack, time.Now().Unix())
 	}
 	answer, _, err := s.client.ExchangeContext(ctx, m, s.addr)

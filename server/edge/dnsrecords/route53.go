@@ -98,7 +98,8 @@ func (z *hostedZone) change(ctx context.Context, r edge.Record, with bool) error
 	}
 	_, err := z.client.ChangeResourceRecordSets(ctx,
 		&route53.ChangeResourceRecordSetsInput{HostedZoneId: &z.id, ChangeBatch: &batch})
-	if z.sets[kind] = set; len(set.ResourceRecords) == 0 {
+	z.sets[kind] = set
+	if len(set.ResourceRecords) == 0 {
 		delete(z.sets, kind)
 	}
 	return err

@@ -1,5 +1,5 @@
-// Package dnsrecords makes the A and AAAA records of DNS names follow the healthy routers, at the DNS providers that the
-// rack has for certificates. Package steps/edge decides; this one talks to the providers.
+// Package dnsrecords makes the A and AAAA records of DNS names follow the healthy routers, at the DNS providers that
+// the rack has for certificates. Package steps/edge decides; this one talks to the providers.
 package dnsrecords
 
 import (

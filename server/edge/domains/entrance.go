@@ -45,7 +45,8 @@ func FindEntrance(ctx context.Context, r Resolver, v *state.View) Entrance {
 		!slices.ContainsFunc(e.Nodes, netip.Addr.IsLoopback) {
 		return e // a domain such as localhost leads each client to itself
 	}
-	if e.Outside = unmap(all); len(all) > 0 {
+	e.Outside = unmap(all)
+	if len(all) > 0 {
 		e.Domain = e.domain
 	}
 	return e

@@ -48,7 +48,8 @@ func (r Repository) Pulls(ctx context.Context, branch string, known []int) (open
 		if !slices.ContainsFunc(all, func(p anyPull) bool { return cmp.Or(p.Number, p.IID) == number }) {
 			var p anyPull
 			err := r.call(ctx, fmt.Sprint(r.pick("GET /pulls/", "GET /merge_requests/"), number), nil, &p)
-			if all = append(all, p); err != nil && !Missing(err) {
+			all = append(all, p)
+			if err != nil && !Missing(err) {
 				return nil, err
 			}
 		}

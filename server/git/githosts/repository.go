@@ -99,7 +99,8 @@ func list[P any, T comparable](ctx context.Context, r Repository, path string, i
 			return all, nil
 		}
 		last = items(page)
-		if all = append(all, last...); len(last) != pageSize {
+		all = append(all, last...)
+		if len(last) != pageSize {
 			return all, nil
 		}
 	}

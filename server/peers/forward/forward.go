@@ -143,7 +143,7 @@ func (f *Forwarder) shouldRetry(ctx context.Context, err error, deadline time.Ti
 	if status.Code(err) != codes.Aborted || ctx.Err() != nil || time.Now().After(deadline) {
 		return false
 	}
-	pause(ctx)
+	sleep(ctx)
 	return true
 }
 
@@ -241,11 +241,11 @@ func (f *Forwarder) awaitAddr(ctx context.Context, deadline time.Time) (string, 
 			return "", api.Errorf(api.CodeUnavailable,
 				"the rack has no leader: more than half of its servers must run; see on each: systemctl status slipway-server")
 		}
-		pause(ctx)
+		sleep(ctx)
 	}
 }
 
-func pause(ctx context.Context) {
+func sleep(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(leaderPoll):

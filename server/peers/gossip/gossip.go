@@ -100,7 +100,8 @@ func (g *Gossip) Run(ctx context.Context) error {
 			time.Since(searched) > searchEvery {
 			searched = time.Now()
 			n, err := g.list.Join(others)
-			if joined = joined || n > 0; err != nil {
+			joined = joined || n > 0
+			if err != nil {
 				g.cfg.Log.Debug("not every other server found", "found", n, "err", err)
 			}
 		}

@@ -65,7 +65,8 @@ func Judge(v *state.View, q Question, s Streak, a Answer, now time.Time) (Streak
 		f.Since, f.Problem = s.Unanswered, a.Problem
 		return Streak{Unanswered: s.Unanswered}, state.SetFiring{Firing: f}
 	}
-	if s.Unanswered = (time.Time{}); len(a.Series) == 0 {
+	s.Unanswered = time.Time{}
+	if len(a.Series) == 0 {
 		s.True = time.Time{}
 	} else if s.True.IsZero() {
 		s.True = now

@@ -36,7 +36,8 @@ func (p *pass) troubleMessage(tracks []*track) api.Message {
 	first := tracks[0].trouble
 	m := api.Message{Type: api.MessageTrouble, App: first.App, Summary: first.Summary, Since: first.Since}
 	for i, t := range tracks {
-		if m.Urgent = m.Urgent || t.trouble.Urgent; t.trouble.App != m.App {
+		m.Urgent = m.Urgent || t.trouble.Urgent
+		if t.trouble.App != m.App {
 			m.App = ""
 		}
 		if t.trouble.Since.Before(m.Since) {

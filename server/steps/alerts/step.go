@@ -20,7 +20,8 @@ func Step(v *state.View, w *Watch, values Values) (cmds []state.Command) {
 	byApp := map[api.AppName][]*track{}
 	for i := range w.troubles {
 		t := w.tracks[w.troubles[i].Key]
-		if byApp[""] = append(byApp[""], t); t.trouble.App != "" {
+		byApp[""] = append(byApp[""], t)
+		if t.trouble.App != "" {
 			byApp[t.trouble.App] = append(byApp[t.trouble.App], t)
 		}
 	}
@@ -74,7 +75,8 @@ func (p *pass) follow() (told map[string]bool) {
 			p.send(p.overMessage(before, ended))
 		case len(worse) > 0:
 			m := p.troubleMessage(worse)
-			if m.Type, m.Incident = api.MessageWorse, next.ID; len(next.Troubles) == 1 {
+			m.Type, m.Incident = api.MessageWorse, next.ID
+			if len(next.Troubles) == 1 {
 				next.App, next.Summary = m.App, m.Summary
 			}
 			p.send(m)

@@ -73,7 +73,8 @@ func (w *Watch) Look(troubles []api.Trouble, now time.Time) {
 
 // advance counts the time since the look before, for a trouble that is seen again.
 func (t *track) advance(trouble *api.Trouble, before, now time.Time, passed time.Duration) {
-	if t.lasted, t.urgent = t.lasted+passed, t.urgent+passed; !trouble.Urgent {
+	t.lasted, t.urgent = t.lasted+passed, t.urgent+passed
+	if !trouble.Urgent {
 		t.urgent = 0
 	}
 	if !t.last.Before(before) {
@@ -83,7 +84,8 @@ func (t *track) advance(trouble *api.Trouble, before, now time.Time, passed time
 	if gone >= t.calm() {
 		t.lasted, t.urgent = 0, 0
 	}
-	if t.pause = max(t.pause, gone); gone > flapMax {
+	t.pause = max(t.pause, gone)
+	if gone > flapMax {
 		t.pause = 0
 	}
 }

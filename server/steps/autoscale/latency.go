@@ -49,7 +49,8 @@ func (p *pace) need(now time.Time, copies int, f Metric) int {
 	default:
 		p.vain++
 	}
-	if p.at, p.last = now, f; p.vain >= vainMax {
+	p.at, p.last = now, f
+	if p.vain >= vainMax {
 		return 1
 	}
 	return int(math.Ceil(step * float64(copies)))

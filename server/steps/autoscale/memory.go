@@ -32,7 +32,8 @@ func (r *relief) limit(now time.Time, copies, need int, f Metric) int {
 		}
 		return min(need, r.first.copies)
 	case r.over || r.at.IsZero():
-		if *r = (relief{}); need <= copies {
+		*r = (relief{})
+		if need <= copies {
 			return need
 		}
 	case !settled || now.Sub(r.at) < settle:

@@ -53,7 +53,8 @@ func (h *History) Sleep(
 			wakes = append(wakes, f.Name+" above 0")
 		}
 	}
-	if h.requests = u.Requests; used {
+	h.requests = u.Requests
+	if used {
 		h.used = now
 	}
 	if now.Sub(h.used) < idle {

@@ -58,7 +58,8 @@ func wanted(v *state.View, now time.Time) (names map[string]origin, changes time
 		}
 	}
 	if host := v.Rack().ConsoleHost(); host != "" && !covers(imported, host) && !onlyLocal(host, v.Rack().Domain) {
-		if names[host] = isAddress; takesWildcard(v, host, now) && names[wildcardOf(host)] == 0 {
+		names[host] = isAddress
+		if takesWildcard(v, host, now) && names[wildcardOf(host)] == 0 {
 			names[wildcardOf(host)] = isAddress
 		}
 	}

@@ -70,7 +70,8 @@ func Next(v *state.View, now time.Time) Plan {
 			p.Waiting = append(p.Waiting, r.ID)
 			continue
 		}
-		if p.Request = append(p.Request, r.ID); r.why == wasAdded {
+		p.Request = append(p.Request, r.ID)
+		if r.why == wasAdded {
 			p.Added[r.ID], _ = v.AddedDomain(v.Host(r.ID).App, r.ID)
 		}
 	}

@@ -43,7 +43,8 @@ func paceOf(v *state.View, now time.Time) (p pace) {
 	if len(recent) >= burstMax {
 		p.any = slices.MaxFunc(recent, time.Time.Compare).Add(orderEvery)
 	}
-	if slices.SortFunc(below, time.Time.Compare); len(below) >= addressesMax {
+	slices.SortFunc(below, time.Time.Compare)
+	if len(below) >= addressesMax {
 		p.address = below[len(below)-addressesMax].Add(week)
 	}
 	return p

@@ -51,7 +51,10 @@ func Records(v *state.View, name *api.DNSName, listed []Record, now time.Time) P
 	}
 	if r.Changes() {
 		r.Note.Cached, r.Note.Problem = r.cached(), name.Problem
-	} else if r.Note.Synced = name.Version; len(r.wanted) == 0 {
+	} else {
+		r.Note.Synced = name.Version
+	}
+	if !r.Changes() && len(r.wanted) == 0 {
 		r.Note.Problem = fmt.Sprintf("no node of pool %s has a healthy router and does not drain; the records stay", name.Pool)
 	}
 	slices.SortFunc(r.Note.Records, func(a, b api.NodeRecord) int { return cmp.Compare(a.Addr, b.Addr) })
@@ -192,7 +195,8 @@ func Addresses(v *state.View, pool api.PoolName) (all []api.NodeRecord) {
 			addr, r := netip.MustParseAddr(text), api.NodeRecord{Addr: text, Node: n.ID}
 			private := addr.IsPrivate() || sharedSpace.Contains(addr)
 			public = public || addr.Is4() && !private
-			if all = append(all, r); !private || addr.Is6() || n.Labels[api.LabelPublicIPv4] != "" {
+			all = append(all, r)
+			if !private || addr.Is6() || n.Labels[api.LabelPublicIPv4] != "" {
 				open = append(open, r)
 			}
 		}

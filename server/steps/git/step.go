@@ -113,7 +113,8 @@ func Step(v *state.View, app api.AppName, in Input) Plan {
 		p.Seen = nil
 	}
 	for _, part := range []func(){p.note, p.followBranch, p.followPulls, p.advance, p.tell, p.tellPulls, p.forget} {
-		if part(); len(p.Commands) > 0 {
+		part()
+		if len(p.Commands) > 0 {
 			break
 		}
 	}
@@ -129,7 +130,8 @@ func (p *pass) note() {
 	}
 	was := state.NoteGit{App: g.App, Repository: g.Repository, Problem: g.Problem, Hook: g.Hook, NoHook: g.NoHook}
 	now := was
-	if now.Problem = cmp.Or(seen.Problem, seen.Warning, p.Untold); seen.Problem == "" {
+	now.Problem = cmp.Or(seen.Problem, seen.Warning, p.Untold)
+	if seen.Problem == "" {
 		now.Repository, now.Hook, now.NoHook = seen.Name, seen.Hook, seen.NoHook
 		if head, asked := seen.Heads[g.Branch]; asked && head.Commit == "" {
 			now.Problem = fmt.Sprintf("%s has no branch %q", seen.Name, g.Branch)

@@ -39,7 +39,8 @@ func balance(r *api.Route, id api.ProcessID, spec *api.ServiceSpec, current bool
 		if current {
 			port = b.Target
 		}
-		if serves = serves || port != 0; port != b.Target {
+		serves = serves || port != 0
+		if port != b.Target {
 			if b.Ports == nil {
 				b.Ports = map[api.ProcessID]int{}
 			}

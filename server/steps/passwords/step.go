@@ -1,5 +1,5 @@
-// Package passwords decides how the change of a resource's password goes on. Package slipway/server/data/passwords tells the
-// database.
+// Package passwords decides how the change of a resource's password goes on. Package slipway/server/data/passwords
+// tells the database.
 package passwords
 
 import (
@@ -58,7 +58,8 @@ func Step(v *state.View, r *api.VolumeRecord, f Facts) (cmds []state.Command) {
 	case f.Now.Before(change.Since.Add(margin)):
 	default:
 		old := holders(v, r, f.Uses)
-		if cmds, move.Message = restarts(v, old), awaited(old); len(old) == 0 {
+		cmds, move.Message = restarts(v, old), awaited(old)
+		if len(old) == 0 {
 			move.To = api.PasswordEnding
 		}
 	}

@@ -35,7 +35,8 @@ func (s *step) count() count {
 		c.all++
 		c.used = c.used.Add(s.v.Used(n.ID).Amount)
 		if n.Eligible() {
-			if c.eligible++; c.like == nil {
+			c.eligible++
+			if c.like == nil {
 				c.like = n
 			}
 		}
@@ -279,7 +280,8 @@ func (s *step) shrink(c count, rooms []Room, missing int) {
 		s.move(unneeded[n-1], pools.Ready, "", "it is needed again")
 		return
 	}
-	if s.drain(unneeded, max(1, c.eligible/10)-draining); len(s.plan.Acts) > 0 {
+	s.drain(unneeded, max(1, c.eligible/10)-draining)
+	if len(s.plan.Acts) > 0 {
 		return
 	}
 	for _, m := range s.cheapest(ready) {
@@ -336,7 +338,8 @@ func (s *step) cheapest(ready []*pools.Machine) []*pools.Machine {
 				quiet = quiet && !spec.Singleton && (spec.Minimum > 0 || s.elsewhere(p))
 			}
 		}
-		if cost[m.ID] = total; quiet {
+		cost[m.ID] = total
+		if quiet {
 			out = append(out, m)
 		}
 	}

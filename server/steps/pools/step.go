@@ -163,7 +163,8 @@ func (s *step) many() bool {
 		if n.Pool != s.f.Pool {
 			continue
 		}
-		if all++; n.Status == api.NodeDown {
+		all++
+		if n.Status == api.NodeDown {
 			down++
 		}
 	}

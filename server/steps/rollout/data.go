@@ -2,8 +2,8 @@ package rollout
 
 import "slipway/api"
 
-// awaitData reports whether a deployment must not begin, because a restore, an upgrade or a move has data that it needs.
-// These do not wait for it meanwhile.
+// awaitData reports whether a deployment must not begin, because a restore, an upgrade or a move has data that it
+// needs. These do not wait for it meanwhile.
 func (p *pass) awaitData(d api.Deployment) bool {
 	switch {
 	case !d.Waiting:

@@ -31,7 +31,8 @@ func (p *pass) runOnce(d *api.Deployment) (s onceStatus) {
 		if ran && steps.Completed(q) {
 			continue
 		}
-		switch s.left = true; {
+		s.left = true
+		switch {
 		case ran:
 			s.running, s.failure = true, cmp.Or(s.failure, p.onceFailure(q, spec))
 		case p.onceRuns(key): // of a deployment that this one replaced

@@ -107,7 +107,8 @@ func (p *progress) note(s Sender, primary Position, now time.Time) {
 	if flushed > p.most || flushed >= primary {
 		p.moved = now
 	}
-	switch p.most = max(p.most, flushed); {
+	p.most = max(p.most, flushed)
+	switch {
 	case flushed >= primary:
 		p.caught = now
 	case p.goalAt.IsZero():

@@ -98,7 +98,8 @@ func (r *Rack) lead() {
 		entries, wake := r.decide(r.State.View(), ch, steps.Input{
 			Now: r.now, IDs: api.NewIDs(r.ids.Uint64()), Leader: r.leader, Heartbeats: r.beats, Canaries: r.counts,
 		})
-		if r.due = steps.Sooner(r.due, wake); ch.All {
+		r.due = steps.Sooner(r.due, wake)
+		if ch.All {
 			r.due = wake
 		}
 		for _, e := range entries {

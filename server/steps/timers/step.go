@@ -69,7 +69,8 @@ func decide(v *state.View, t *state.Timer, in steps.Input) (state.RunTimer, bool
 		cmd.Note = err.Error()
 		return cmd, true
 	}
-	if cmd.Next = schedule.Next(in.Now); t.Next.IsZero() {
+	cmd.Next = schedule.Next(in.Now)
+	if t.Next.IsZero() {
 		return cmd, true
 	}
 	if cmd.Due = schedule.Last(in.Now.Add(time.Nanosecond)); cmd.Due.Before(t.Next) {

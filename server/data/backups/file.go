@@ -14,7 +14,7 @@ import (
 // rows has the number of rows of each table.
 type rows map[string]int64
 
-// write writes an archive: first the output of dump, then the result of count.
+// write writes a file: first the output of dump, then the result of count.
 func write(w io.Writer, to age.Recipient, dump func(io.Writer) error, count func() (rows, error)) error {
 	sealed, err := age.Encrypt(w, to)
 	if err != nil {
@@ -46,12 +46,12 @@ func write(w io.Writer, to age.Recipient, dump func(io.Writer) error, count func
 	return sealed.Close()
 }
 
-// damagedError is an error in the archive itself.
+// damagedError is an error in the file itself.
 type damagedError struct{ error }
 
 func (d damagedError) Unwrap() error { return d.error }
 
-// read passes the dump of an archive to load, and returns how many rows the tables had. Errors in the archive itself
+// read passes the dump of a file to load, and returns how many rows the tables had. Errors in the file itself
 // are of the type damagedError. load sees them too, before the end of the dump.
 func read(r io.Reader, key age.Identity, load func(io.Reader) error) (rows, error) {
 	open, err := age.Decrypt(r, key)
