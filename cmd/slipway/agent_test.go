@@ -109,9 +109,10 @@ func (a *fakeAgent) restore(ctx context.Context, v *state.View) {
 // backUp records two proved backups of the database of shop: KOLD as version 0.2 has made them, and then KNEW.
 func (a *fakeAgent) backUp() {
 	for _, b := range []api.Backup{{ID: "KOLD"}, {ID: "KNEW", Whole: true, Message: "database attic is left out"}} {
-		b.App, b.Resource, b.Type, b.Created, b.Digest = "shop", "database", "postgres", time.Now(), "sha256:"+string(b.ID)
+		b.App, b.Resource, b.Type, b.Created = "shop", "database", "postgres", time.Now()
 		for _, b.Status = range []api.BackupStatus{api.BackupRunning, api.BackupProved} {
 			a.propose(context.Background(), state.PutBackup{Backup: b})
+			b.Digest = "sha256:" + string(b.ID)
 		}
 	}
 }
