@@ -68,10 +68,11 @@ func TestWhatCannotBeUndoneAsks(t *testing.T) {
 	c.must("rack", "resources", "create", "postgres", "--name", "main")
 	c.must("apps", "backup", "shop", "--name", "whole")
 	c.must("volumes", "backup", "-a", "shop")
+	c.must("volumes", "restore", "web", "-y", "-a", "shop")
 	c.agent.backUp()
 	lines := removals(t, rootCommand(shell.New(nil, nil, nil, nil)), map[string]string{
 		"apps remove": "empty", "rack resources remove": "main", "logout": "", "resources backups remove": "KNEW",
-		"apps backups remove":    "whole",
+		"apps backups remove": "whole", "volumes prune": "web",
 		"volumes backups remove": regexp.MustCompile(`K[A-Z]{10}`).FindString(c.must("volumes", "backups", "-a", "shop")),
 	})
 	if len(lines) < 25 {

@@ -65,8 +65,7 @@ func (cmd BeginOwnedRestore) changeOperation(c *change) *api.Error {
 		case unsaved == nil:
 			course.Before = cmd.Save
 		case replacesPath(parts[0]):
-			return api.Errorf(unsaved.Code, "%s; nothing was restored; to go on without a backup, add --no-backup",
-				unsaved.Message)
+			return api.Errorf(unsaved.Code, "%s", withoutBackup(unsaved.Message))
 		default: // sick data are what restores are for
 			course.Unsaved = unsaved.Message
 		}
@@ -147,7 +146,21 @@ func (v *View) Loads(r *api.VolumeRecord) bool {
 		return false
 	}
 	status, _ := v.Saved(r)
-	return status != api.BackupRunning
+	return status != api.BackupRunning && v.NoWayBack(r) == ""
+}
+
+// NoWayBack returns why the restore of a path must fail: the backup before it has, and it keeps no older generation. It
+// returns "" for any other restore, because sick data are what restores are for.
+func (v *View) NoWayBack(r *api.VolumeRecord) string {
+	status, message := v.Saved(r)
+	if !replacesPath(r) || status == "" || status == api.BackupRunning || status.Kept() {
+		return ""
+	}
+	return withoutBackup(fmt.Sprintf("backup %s %s: %s", r.Restore.Course.Before, status, message))
+}
+
+func withoutBackup(why string) string {
+	return why + "; nothing was restored; to go on without a backup, add --no-backup"
 }
 
 // MayRetry reports whether RetryRestore is accepted for a record. A path may have been replaced once it has paused.

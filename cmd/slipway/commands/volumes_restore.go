@@ -98,6 +98,9 @@ func (r *volumeRestore) restore(
 	}
 	err = r.LongStep("Restoring the volumes of "+ownerOf(source), func(line *shell.Activity) (_ string, err error) {
 		now, err = r.awaitData(ctx, rack, &op, line)
+		if op.Reason == api.ReasonUnsaved { // the exit code is that of a backup which has failed
+			err = api.Errorf(api.CodeInternal, "%w", err)
+		}
 		return fmt.Sprintf("backup %s, on node %s", chosen, now.Current.NodeName), err
 	})
 	return now, before, err

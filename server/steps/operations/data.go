@@ -2,6 +2,7 @@ package operations
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -64,7 +65,9 @@ func failedRestore(op api.Operation, parts []*api.VolumeRecord) api.Operation {
 	r := parts[max(0, slices.IndexFunc(parts,
 		func(r *api.VolumeRecord) bool { return courseOf(r.Restore.Course).Reason != "" }))]
 	_, err := r.AwaitRestore(r.Restore.Into.Number, false, time.Time{})
-	if op.Object == "" {
+	if courseOf(r.Restore.Course).Reason == api.ReasonUnsaved {
+		err = errors.New(r.Restore.Message)
+	} else if op.Object == "" {
 		err = fmt.Errorf("%s was not restored: %s; no data of %s have changed", r.Name(), r.Restore.Message, r.App)
 	}
 	return ended(op, r.Restore.Ended, false, err.Error(), courseOf(r.Restore.Course).Reason)

@@ -67,6 +67,10 @@ func (p *pass) reached(at time.Time) bool {
 
 // restore stops the tasks on data that are about to be thrown away, and switches when the last user has ended.
 func (p *pass) restore(r *api.VolumeRecord) {
+	if why := p.v.NoWayBack(r); why != "" && r.Paused() == "" {
+		p.fail(r, why, api.ReasonUnsaved)
+		return
+	}
 	for _, q := range p.v.Borrowers(r) {
 		if runsAgain(q) {
 			p.stop(q, fmt.Sprintf("%s is being restored into %s", r.Restore.Source(), r.Name()))
