@@ -23,6 +23,7 @@ import (
 	"slipway/server/auth"
 	"slipway/server/blobs/registry"
 	"slipway/server/peers/raftlink"
+	"slipway/server/term"
 )
 
 // electionTimeout is how long followers wait for a heartbeat if the leader's machine still answers, so a busy leader
@@ -181,7 +182,7 @@ func (s *Server) reconfigure(ctx context.Context, rack state.Rack) error {
 		self.Joined = known.Joined
 	}
 	if !ok || *known != self {
-		if _, err := s.store.Propose(ctx, s.entry(state.PutServer{Server: self})); err != nil {
+		if err := term.Tell(ctx, s.store, s.entry(state.PutServer{Server: self})); err != nil {
 			return err
 		}
 	}
@@ -195,8 +196,7 @@ func (s *Server) reconfigure(ctx context.Context, rack state.Rack) error {
 	if next == rack {
 		return nil
 	}
-	_, err := s.store.Propose(ctx, s.entry(state.ConfigureRack{Rack: next}))
-	return err
+	return term.Tell(ctx, s.store, s.entry(state.ConfigureRack{Rack: next}))
 }
 
 func (s *Server) entry(c state.Command) state.Entry {

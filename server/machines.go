@@ -16,6 +16,7 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
+	"slipway/server/term"
 )
 
 // machines is the gRPC service with which machines join and renew their certificates.
@@ -143,9 +144,9 @@ func (s *Server) admitServer(ctx context.Context, r *pb.JoinRequest, reply *pb.J
 	if err := s.store.Admit(raftstore.Member{ID: about.ID, Addr: about.Raft}); err != nil {
 		return fmt.Errorf("admit server %s: %w", about.Name, err)
 	}
-	res, err := s.store.Propose(ctx, state.Entry{At: time.Now(), Actor: "rack", Command: state.PutServer{Server: about}})
-	if err == nil && res.Err != nil { // the format was raised in the meantime
-		return errors.Join(res.Err, s.store.Remove(about.ID))
+	err = term.Try(ctx, s.store, time.Now, state.PutServer{Server: about})
+	if term.Refused(err) { // the format was raised in the meantime
+		return errors.Join(err, s.store.Remove(about.ID))
 	}
 	return err
 }

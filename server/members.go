@@ -12,6 +12,7 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/peers/gossip"
+	"slipway/server/term"
 )
 
 const (
@@ -154,7 +155,7 @@ func (s *Server) record(ctx context.Context, members []raftstore.Peer, seen map[
 				return err
 			}
 		}
-		if _, err := s.store.Propose(ctx, s.entry(state.PutServer{Server: sight.server})); err != nil {
+		if err := term.Tell(ctx, s.store, s.entry(state.PutServer{Server: sight.server})); err != nil {
 			return err
 		}
 	}
@@ -193,8 +194,7 @@ func (s *Server) RemoveServer(ctx context.Context, id string, as state.Entry) er
 		return err
 	}
 	as.Command = state.RemoveServer{ID: id}
-	_, err = s.store.Propose(ctx, as)
-	return err
+	return term.Tell(ctx, s.store, as)
 }
 
 // Servers describes the servers of the rack. It works only on the leader.

@@ -14,6 +14,7 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // selfFile describes this server in a restored data directory. Its first start uses it to create the certificate.
@@ -115,7 +116,7 @@ func (s *Server) removeLostServers(ctx context.Context) error {
 		if known[one.ID] {
 			continue
 		}
-		if _, err := s.store.Propose(ctx,
+		if err := term.Tell(ctx, s.store,
 			state.Entry{At: time.Now(), Actor: "rack", Command: state.RemoveServer{ID: one.ID}}); err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/auth"
 	"slipway/server/peers/forward"
+	"slipway/server/term"
 )
 
 const (
@@ -143,10 +144,8 @@ func (s *Server) recordTrust(ctx context.Context, h state.Holding) error {
 	if known, ok := s.store.View().Holding(h.Machine); ok && known.Equal(&h) {
 		return nil
 	}
-	res, err := s.store.Propose(ctx, state.Entry{At: time.Now(), Actor: h.Machine, Command: state.PutHolding{Holding: h}})
-	if err == nil && res.Err != nil {
-		return res.Err
-	}
+	_, err := term.Propose(ctx, s.store,
+		state.Entry{At: time.Now(), Actor: h.Machine, Command: state.PutHolding{Holding: h}})
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"regexp"
 	"slices"
 	"testing"
 )
@@ -54,6 +55,16 @@ func TestOneStatementALine(t *testing.T) {
 			if first := hidden(n); first != nil && !s.test {
 				t.Errorf("%s:%d: give the statement a line of its own", s.path, s.set.Position(first.Pos()).Line)
 			}
+		}
+	}
+}
+
+// TestOneWayToPropose: the store returns a refusal beside its error, and who calls it directly soon drops one of them.
+func TestOneWayToPropose(t *testing.T) {
+	direct := regexp.MustCompile(`[sS]tore\.Propose\(`)
+	for _, s := range tree(t) {
+		if within(s.pkg, "server") && !s.test && direct.Match(s.text) {
+			t.Errorf("%s: propose with package server/term", s.path)
 		}
 	}
 }

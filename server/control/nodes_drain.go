@@ -67,6 +67,7 @@ func (d *drainPlanner) volume(r *api.VolumeRecord) api.DrainVolume {
 			out.Reason = b.Text
 		}
 	case r.Restoring():
+		out.To, _ = d.View.OtherNode(r, 0)
 		out.Reason = d.View.Blocker(api.OpDrain, r).Text
 	case out.Reason == "" && err != nil:
 		out.Stays, out.Reason = true, err.Message

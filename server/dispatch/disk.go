@@ -5,6 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // recordDisk stores what a heartbeat says of the node's disk, if that is news. An error does not end the session:
@@ -21,7 +22,7 @@ func (s *Server) recordDisk(ctx context.Context, node api.NodeID, beat api.Heart
 	if !state.DiskMoved(n.Disk, beat.Disk) {
 		return
 	}
-	_, err := s.cfg.Store.Propose(ctx, s.entry(node, state.ReportDisk{Node: node, Disk: beat.Disk}))
+	err := term.Tell(ctx, s.cfg.Store, s.entry(node, state.ReportDisk{Node: node, Disk: beat.Disk}))
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("report of a disk not stored", "node", node, "err", err)
 	}

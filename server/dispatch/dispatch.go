@@ -17,6 +17,7 @@ import (
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/raftstore/state/processes"
+	"slipway/server/term"
 )
 
 // Store is the part of the replicated state that dispatch needs.
@@ -196,10 +197,7 @@ func (s *Server) register(ctx context.Context, node api.Node) error {
 	if s.cfg.Store.View().Registered(node) {
 		return nil
 	}
-	res, err := s.cfg.Store.Propose(ctx, s.entry(node.ID, state.RegisterNode{Node: node}))
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
+	_, err := term.Propose(ctx, s.cfg.Store, s.entry(node.ID, state.RegisterNode{Node: node}))
 	return err
 }
 
@@ -349,7 +347,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 	if c.routers.known && c.routers.version == beat.Router.Version && slices.Equal(c.routers.draining, draining) {
 		return nil
 	}
-	_, err = s.cfg.Store.Propose(ctx,
+	err = term.Tell(ctx, s.cfg.Store,
 		s.entry(c.node, state.AckRoutes{Node: c.node, Version: beat.Router.Version, Draining: draining}))
 	if raftstore.TooLarge(err) { // the router counts as behind until it drains less
 		s.cfg.Log.Warn("report of a router left out", "node", c.node, "draining", len(draining), "err", err)
@@ -377,7 +375,8 @@ func (s *Server) statuses(ctx context.Context, c *session, m *pb.Statuses) error
 	}
 	update.Statuses.Sort()
 	s.storing.Add(int64(len(update.Statuses)))
-	res, err := s.cfg.Store.Propose(ctx, s.entry(c.node, update))
+	res, err := term.Propose(ctx, s.cfg.Store, s.entry(c.node, update))
+	err = term.Unrefused(err) // the node was removed
 	s.storing.Add(-int64(len(update.Statuses)))
 	if raftstore.TooLarge(err) { // one process's report: drop it, so that later ones are stored
 		s.cfg.Log.Error("reports left out", "node", c.node, "processes", len(m.Process), "err", err)

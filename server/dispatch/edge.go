@@ -5,6 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // recordEdge stores what a heartbeat says of the node's router and the floating addresses, if that is news.
@@ -14,6 +15,5 @@ func (s *Server) recordEdge(ctx context.Context, node api.NodeID, report *api.Ed
 	if !known || report == nil || v.Format() < state.FormatEdge || v.KnownEdge(*report).Equal(n.Edge) {
 		return nil
 	}
-	_, err := s.cfg.Store.Propose(ctx, s.entry(node, state.ReportEdge{Node: node, Report: v.KnownEdge(*report)}))
-	return err
+	return term.Tell(ctx, s.cfg.Store, s.entry(node, state.ReportEdge{Node: node, Report: v.KnownEdge(*report)}))
 }

@@ -6,6 +6,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // recordWireGuard stores what a heartbeat says of the node's WireGuard, if that is news. After an error, the next
@@ -15,7 +16,7 @@ func (s *Server) recordWireGuard(ctx context.Context, node api.NodeID, w *api.Wi
 	if !report.IsNews(s.cfg.Store.View()) {
 		return
 	}
-	if _, err := s.cfg.Store.Propose(ctx, s.entry(node, report)); err != nil && ctx.Err() == nil {
+	if err := term.Tell(ctx, s.cfg.Store, s.entry(node, report)); err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("report of WireGuard not stored", "node", node, "err", err)
 	}
 }

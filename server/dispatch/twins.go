@@ -7,6 +7,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/term"
 )
 
 // A machine that registers with another boot ID or address is the node after a restart, or a twin: a second machine
@@ -72,7 +73,8 @@ func (s *Server) stillRuns(ctx context.Context, node api.NodeID) (bool, error) {
 func (s *Server) recordTwin(ctx context.Context, stored *api.Node, claim api.Node) error {
 	if claim.BootID != "" && s.cfg.Store.View().Format() >= state.FormatVolumes {
 		twin := api.Twin{Name: claim.Name, Addr: claim.Addr, BootID: claim.BootID}
-		if _, err := s.cfg.Store.Propose(ctx, s.entry(claim.ID, state.RefuseTwin{Node: claim.ID, Twin: twin})); err != nil {
+		refuse := state.RefuseTwin{Node: claim.ID, Twin: twin}
+		if err := term.Tell(ctx, s.cfg.Store, s.entry(claim.ID, refuse)); err != nil {
 			return err
 		}
 	}

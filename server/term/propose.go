@@ -51,6 +51,12 @@ func Propose(ctx context.Context, s Proposer, e state.Entry) (state.Result, erro
 	return res, err
 }
 
+// Tell proposes a fact once. The state refuses one only if it is out of date, so that is no error.
+func Tell(ctx context.Context, s Proposer, e state.Entry) error {
+	_, err := Propose(ctx, s, e)
+	return Unrefused(err)
+}
+
 // Try proposes a command of the rack once.
 func Try(ctx context.Context, s Proposer, now func() time.Time, cmd state.Command) error {
 	_, err := Propose(ctx, s, state.Entry{At: now(), Actor: "rack", Command: cmd})

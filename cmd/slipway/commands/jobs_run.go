@@ -156,7 +156,7 @@ func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
 		return err
 	}
 	if j.Existed {
-		fmt.Fprintf(s.Err, "job %s exists already with this key, since %s; nothing new runs\n", j.ID, s.Ago(j.Created))
+		fmt.Fprintf(s.Err, "job %s exists already with this key, created %s; nothing new runs\n", j.ID, s.Ago(j.Created))
 	}
 	if f.detach {
 		return s.Print(j, func() error { return s.Println(string(j.ID)) })
