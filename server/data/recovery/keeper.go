@@ -168,18 +168,6 @@ func (k *Keeper) Check(ctx context.Context) error {
 	return s.note(ctx)
 }
 
-// sleep waits for a time or a value, and reports whether ctx still lasts.
-func sleep(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	case <-early:
-	}
-	return ctx.Err() == nil
-}
-
 // spoiled reports whether an error says that a file of the bucket is missing or damaged, so that it is no use to wait.
 func spoiled(err error) bool {
 	return errors.Is(err, vault.ErrDamaged) || api.CodeOf(err) == api.CodeNotFound
