@@ -282,7 +282,7 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 		out, _ := r.queryIn("resource-database", "SELECT note FROM notes")
 		return out, strings.Contains(out, "invalid page") && r.volume("database").Ready
 	})
-	r.mentions(restore(), "The restore goes on without it", "invalid page")
+	r.mentions(restore(), "the data that it replaces were not backed up", "invalid page")
 	note("good") // and not what the first restore has saved
 	// Until the restored data have a base backup, a restore asks whether to do without what was written since.
 	r.Must("resources", "backup", "database", "--base", "-a", ledgerApp)

@@ -144,7 +144,8 @@ func requestsWaitForTheSuccessor(t *testing.T, r *rack) {
 	r.Must("apps", "delete", app, "--yes")
 }
 
-// refusedWithoutASuccessor: nothing stops a copy whose successor could not start, and the advice helps.
+// refusedWithoutASuccessor: nothing stops a copy whose successor could not start. A cordon does not keep it
+// from the node of its volume.
 func refusedWithoutASuccessor(t *testing.T, r *rack, app string) {
 	before := r.copyOf(app, "web")
 	node := document[[]struct{ Name string }](r, "nodes", "--json")[0].Name
@@ -155,14 +156,12 @@ func refusedWithoutASuccessor(t *testing.T, r *rack, app string) {
 		}
 	}
 	refused("of memory for it", "scale", "web", "--memory", "4000000")
-	r.Must("nodes", "cordon", node)
-	refused("slipway nodes uncordon "+node, "restart", "web")
-	refused("web cannot be replaced and keeps running", "env", "set", "VERSION=three", "--promote")
 	if now := r.copyOf(app, "web"); now.ID != before.ID || !now.Ready {
 		t.Errorf("%s is gone: %+v", before.ID, now)
 	}
-	r.Must("nodes", "uncordon", node)
+	r.Must("nodes", "cordon", node)
 	r.succeeds(app, "web", "restart", "web")
+	r.Must("nodes", "uncordon", node)
 }
 
 const lending = `services:
