@@ -187,7 +187,8 @@ func TestADatabaseComesBackAfterItsNodeIsLost(t *testing.T) {
 	})
 }
 
-// interruptedRestore lets the leader die while a backup is half loaded.
+// interruptedRestore lets the leader die while a backup is half loaded. The next one loads it anew, until it is
+// cancelled.
 func (r *rack) interruptedRestore() {
 	r.T.Helper()
 	first, last := r.written(0)
@@ -202,19 +203,27 @@ func (r *rack) interruptedRestore() {
 	restore := r.CLI(r.T.Context(), "resources", "restore", "database", backup, "--no-backup", "--yes", "-a", ledgerApp)
 	restore.Stdout, restore.Stderr = &out, &out
 	r.check(restore.Start())
-	r.Await("a half loaded database", time.Minute, func() (string, bool) {
+	var loader api.ProcessID
+	halfLoaded := func() (string, bool) {
 		v := r.volume("database")
-		if !v.Restoring() || v.Restore.Process == "" {
+		if !v.Restoring() || v.Restore.Process == "" || v.Restore.Process == loader {
 			return fmt.Sprintf("%+v", v.Restore), false
 		}
 		said, _ := r.queryIn(string(v.Restore.Process), "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+		if said == "1" {
+			loader = v.Restore.Process
+		}
 		return said, said == "1"
-	})
+	}
+	r.Await("a half loaded database", time.Minute, halfLoaded)
 	r.restart(r.leader(), (*rig.Part).Kill)
+	r.Await("the next leader to load it anew", time.Minute, halfLoaded)
+	listed := strings.Split(r.Must("operations", "-a", ledgerApp), "\n")
+	r.Must("operations", "cancel", strings.Fields(listed[1])[0])
 	if err := restore.Wait(); err == nil {
 		r.T.Errorf("the restore has succeeded:\n%s", &out)
 	}
-	r.mentions(out.String(), "was not restored", "the data of database have not changed")
+	r.mentions(out.String(), "cancelled")
 	if still, _ := r.written(last); still != first {
 		r.T.Errorf("the server took row %d first, and now %d", first, still)
 	}
