@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 // App is an app of a user. Its environment is stored in its releases.
 type App struct {
@@ -40,6 +43,19 @@ type App struct {
 	// Closed means that all its services are closed, see ServiceSpec.Closed. Confined means that it may call no other app.
 	Closed   bool `json:"closed,omitzero" since:"12"`
 	Confined bool `json:"confined,omitzero" since:"12"`
+	// Held is the manifest that the rack holds for it; nil if it holds none.
+	Held *Held `json:"held,omitempty" since:"13"`
+	// Rename is set while the rack gives it another name.
+	Rename *Rename `json:"rename,omitempty" since:"13"`
+}
+
+// Rename is a change of the name of an app. The app stops, gets the name, and starts again if it was running.
+type Rename struct {
+	To AppName `json:"to,omitempty" since:"13"`
+	// ID makes the requests of its steps.
+	ID     string `json:"id,omitempty" since:"13"`
+	Author string `json:"author,omitempty" since:"13"`
+	Start  bool   `json:"start,omitzero" since:"13"`
 }
 
 // NameSince returns since when the name has meant this app and no other. Events, log lines and metrics carry only the
@@ -116,6 +132,8 @@ type Build struct {
 	Reads    []string `json:"reads,omitempty" since:"12"`
 	// Project is where its source is in git; nil if that is not known.
 	Project *Project `json:"project,omitempty" since:"13"`
+	// Held means that Manifest is not from the source: the rack holds it.
+	Held bool `json:"held,omitzero" since:"13"`
 }
 
 // Imported reports whether a build was created with its images, so that there is nothing to build.
@@ -204,6 +222,10 @@ type Release struct {
 	Managed map[ResourceName]map[string]string `json:"managed,omitempty" since:"8"`
 	// Alerts are asked while the release is active.
 	Alerts []Alert `json:"alerts,omitzero" since:"12"`
+	// Stopped means that somebody has stopped the app: none of Services has a copy.
+	Stopped bool `json:"stopped,omitzero" since:"13"`
+	// Shared has the version of each shared value in the environment, by its reference.
+	Shared map[string]uint64 `json:"shared,omitempty" since:"13"`
 }
 
 // ReleaseSecrets is the part of a release that is encrypted at rest.
@@ -231,6 +253,15 @@ type ReleaseSecrets struct {
 	Logins map[ServiceName]DatabaseLogin `json:"logins,omitempty"`
 	// Placeholders is set if texts have parts of resources that only the start of a process can tell.
 	Placeholders bool `json:"placeholders,omitempty"`
+	// References has the variables that refer to shared values, as they were set. Env has these values.
+	References map[string]string `json:"references,omitempty"`
+}
+
+// Written returns the environment as it was set: with references in the place of shared values.
+func (s *ReleaseSecrets) Written() map[string]string {
+	env := maps.Clone(s.Env)
+	maps.Copy(env, s.References)
+	return env
 }
 
 // ServiceSecrets is the part of a service that may carry environment values.

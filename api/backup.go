@@ -62,6 +62,8 @@ type Backup struct {
 	// one too many, Expires is the earliest time at which it is deleted.
 	Keep    int       `json:"keep,omitzero" since:"12"`
 	Expires time.Time `json:"expires,omitzero" since:"12"`
+	// File is its name in the bucket, if it got there before its app was renamed.
+	File string `json:"file,omitempty" since:"13"`
 }
 
 // Service returns the key of the service that the rack runs for the resource.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 )
 
 // Code says what kind of failure an Error is. It maps to one gRPC status and one exit code.
@@ -104,6 +105,28 @@ func Nearest(name string, known []string) string {
 	best, bestDist := "", max(1, len(name)/3)+1
 	for _, k := range known {
 		if d := editDistance(name, k); d < bestDist {
+			best, bestDist = k, d
+		}
+	}
+	return best
+}
+
+// Slip returns the element of known for which name is a slip of the pen, or "". That is one edit, or two in a long
+// name. Capitals, hyphens and underscores do not count.
+func Slip(name string, known []string) string {
+	const shortest, long = 4, 10
+	bare := func(text string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(text)) }
+	if len(name) > shownMax {
+		return ""
+	}
+	best, bestDist := "", 1
+	if len(name) >= long {
+		bestDist = 3
+	} else if len(name) >= shortest {
+		bestDist = 2
+	}
+	for _, k := range known {
+		if d := editDistance(bare(name), bare(k)); d < bestDist {
 			best, bestDist = k, d
 		}
 	}

@@ -31,6 +31,14 @@ type GitHost struct {
 	Account string `json:"account,omitempty"`
 }
 
+// GitRepository is a repository that the rack can read at a host.
+type GitRepository struct {
+	Name string `json:"name"` // OWNER/NAME
+	// Default is its default branch. Branches are left out of lists of repositories.
+	Default  string   `json:"default_branch"`
+	Branches []string `json:"branches,omitempty"`
+}
+
 // GitSettings say what an app deploys.
 type GitSettings struct {
 	// Host may be "" in a request if the rack has only one. Repository is "owner/name", or its URL.

@@ -46,6 +46,10 @@ const (
 	ReasonRolesForgotten Reason = "roles_forgotten"
 	ReasonWasPrimary     Reason = "was_primary"
 	ReasonNewestData     Reason = "newest_data"
+	// ReasonManifestChanged refuses a build with an older version of the manifest that the rack holds.
+	ReasonManifestChanged Reason = "manifest_changed"
+	// ReasonNoPort is for a source that has no manifest, and does not tell its port.
+	ReasonNoPort Reason = "no_port"
 )
 
 // Because gives the error a reason, and returns it.

@@ -88,6 +88,8 @@ type Token struct {
 	Job    *Job    `json:"job,omitempty"`
 	// Teams are those whose apps it reaches in addition to Apps, and in which it can create apps.
 	Teams []TeamName `json:"teams,omitempty"`
+	// Invited is until when its invitation can be accepted; zero if it has been, or if there was none.
+	Invited time.Time `json:"invited,omitzero"`
 }
 
 // Limited reports whether the token is for some apps or teams only.

@@ -265,7 +265,8 @@ type Scale struct {
 	Idle time.Duration `json:"idle,omitempty" since:"7"`
 	// Targets control autoscaling between Min and Max; nil turns it off.
 	Targets *ScaleTargets `json:"targets,omitempty" since:"4"`
-	// Stopped means that there is no copy, whatever users and the load ask for: a database of the app moves.
+	// Stopped means that there is no copy, whatever users and the load ask for: the app is stopped, or a database of it
+	// moves.
 	Stopped bool `json:"stopped,omitempty" since:"10"`
 }
 

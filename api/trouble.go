@@ -28,8 +28,9 @@ const (
 	TroubleAWS         TroubleKind = "aws"
 	TroublePool        TroubleKind = "pool"
 	TroubleUpgrade     TroubleKind = "upgrade"
-	TroubleAlert       TroubleKind = "alert"   // of a manifest
-	TroubleChannel     TroubleKind = "channel" // for messages about troubles
+	TroubleAlert       TroubleKind = "alert"    // of a manifest
+	TroubleChannel     TroubleKind = "channel"  // for messages about troubles
+	TroubleVariable    TroubleKind = "variable" // its object is the reference to a shared value
 )
 
 // TroubleKinds returns all kinds of trouble.
@@ -38,6 +39,7 @@ func TroubleKinds() []TroubleKind {
 		TroubleService, TroubleDatabase, TroubleStandby, TroubleNode, TroubleServer, TroubleBucket, TroubleDisk,
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
 		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
+		TroubleOperation, TroubleVariable,
 	}
 }
 

@@ -23,12 +23,15 @@ type RackInfo struct {
 	Troubles int `json:"troubles,omitempty"`
 	// Console is the URL under which the routers serve the console, without a path; "" if it is not published.
 	Console string `json:"console,omitempty"`
+	// FormerDomains are those that the rack had before. Their names redirect to those below Domain.
+	FormerDomains Texts `json:"former_domains,omitzero"`
 }
 
 // AppInfo describes an app.
 type AppInfo struct {
-	Name       AppName      `json:"name"`
-	Status     string       `json:"status"` // created, running, updating, rolling-back, failed, deleting
+	Name AppName `json:"name"`
+	// Status is created, building, running, updating, rolling-back, failed, stopped, renaming or deleting.
+	Status     string       `json:"status"`
 	Release    ReleaseID    `json:"release"`
 	Deployment DeploymentID `json:"deployment,omitempty"`
 	// Team owns the app; "" for none.
@@ -85,6 +88,9 @@ type ServiceInfo struct {
 	Targets *ScaleTargets `json:"targets,omitempty"`
 	// Labels are those of the manifest.
 	Labels Labels `json:"labels,omitempty"`
+	// Uses are the resources whose URLs it gets, and Volumes the paths of its volumes.
+	Uses    []ResourceName `json:"uses,omitempty"`
+	Volumes []string       `json:"volumes,omitempty"`
 }
 
 // Labels are names with values that a manifest gives a service.
@@ -139,6 +145,10 @@ type ReleaseInfo struct {
 	EnvNames    []string  `json:"env,omitempty"`
 	// Notes lists what the manifest asks for and the rack does not support. Lists of releases leave it out.
 	Notes []string `json:"notes,omitempty"`
+	// Unused are those of EnvNames that no service gets. Lists of releases leave it out too.
+	Unused []string `json:"unused,omitempty"`
+	// Stopped means that it has no processes, because somebody has stopped the app.
+	Stopped bool `json:"stopped,omitempty"`
 }
 
 // BuildInfo describes a build.

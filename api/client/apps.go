@@ -68,3 +68,20 @@ func seconds(t time.Time) int64 {
 func (c *Client) CancelDeployment(ctx context.Context, app api.AppName) (api.Deployment, error) {
 	return one[api.Deployment](c.rpc.CancelDeployment(ctx, &pb.AppRequest{App: string(app), RequestId: requestID()}))
 }
+
+// StopApp begins a deployment that stops all processes of an app, its databases last. The app keeps its data.
+func (c *Client) StopApp(ctx context.Context, app api.AppName) (api.Deployment, error) {
+	return one[api.Deployment](c.rpc.StopApp(ctx, &pb.AppRequest{App: string(app), RequestId: requestID()}))
+}
+
+// StartApp begins the deployment that starts a stopped app.
+func (c *Client) StartApp(ctx context.Context, app api.AppName) (api.Deployment, error) {
+	return one[api.Deployment](c.rpc.StartApp(ctx, &pb.AppRequest{App: string(app), RequestId: requestID()}))
+}
+
+// RenameApp begins to rename an app: the rack stops it, renames it, and starts it again if it was running. Until then
+// it has the status "renaming", under the old name and then under the new one.
+func (c *Client) RenameApp(ctx context.Context, app, to api.AppName) (api.AppInfo, error) {
+	return one[api.AppInfo](c.rpc.RenameApp(ctx,
+		&pb.RenameAppRequest{App: string(app), Name: string(to), RequestId: requestID()}))
+}

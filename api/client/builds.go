@@ -67,6 +67,8 @@ type Build struct {
 	GitSHA       string
 	Options      api.BuildOptions
 	Project      *api.Project // nil if it is not known
+	// Held is set if the source has no manifest. The rack then holds this one.
+	Held *api.Held
 }
 
 // CreateBuild starts a build.
@@ -76,10 +78,14 @@ func (c *Client) CreateBuild(ctx context.Context, app api.AppName, b Build) (api
 			return api.BuildInfo{}, err
 		}
 	}
+	var held []byte
+	if b.Held != nil {
+		held = pb.Marshal(b.Held)
+	}
 	return one[api.BuildInfo](c.rpc.CreateBuild(ctx, &pb.CreateBuildRequest{
 		App: string(app), Source: b.Source, Manifest: b.Manifest, ManifestFile: b.ManifestFile,
 		Description: b.Description, GitSha: b.GitSHA, Options: pb.Marshal(b.Options), RequestId: requestID(),
-		Project: pb.Marshal(b.Project),
+		Project: pb.Marshal(b.Project), Held: held,
 	}))
 }
 

@@ -73,3 +73,18 @@ func (c *Client) ApprovePreview(ctx context.Context, app api.AppName, pull int, 
 	return done(c.rpc.ApprovePreview(ctx,
 		&pb.GitRunRequest{App: string(app), Pull: int32(pull), Commit: commit, RequestId: requestID()}))
 }
+
+// Repositories lists repositories at a git host that the caller may connect. Of several hundred, it leaves some out.
+func (c *Client) Repositories(ctx context.Context, host string) ([]api.GitRepository, error) {
+	return many[api.GitRepository](c.rpc.ListRepositories(ctx, &pb.ListRepositoriesRequest{Host: host}))
+}
+
+// Repository describes one of them, with its branches.
+func (c *Client) Repository(ctx context.Context, host, name string) (api.GitRepository, error) {
+	all, err := many[api.GitRepository](c.rpc.ListRepositories(ctx,
+		&pb.ListRepositoriesRequest{Host: host, Repository: name}))
+	if err != nil || len(all) == 0 {
+		return api.GitRepository{}, err
+	}
+	return all[0], nil
+}

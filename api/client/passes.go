@@ -12,10 +12,12 @@ import (
 type Pass struct {
 	Secret  string
 	Expires time.Time
+	// Token is the secret of the token, if SignIn has accepted its invitation. Nobody else gets it.
+	Token string
 }
 
 func passOf(r *pb.PassReply, err error) (Pass, error) {
-	return Pass{Secret: r.GetSecret(), Expires: time.Unix(0, r.GetExpires())}, pb.FromError(err)
+	return Pass{Secret: r.GetSecret(), Expires: time.Unix(0, r.GetExpires()), Token: r.GetToken()}, pb.FromError(err)
 }
 
 // Caller describes the token of the client. If the client has a pass, the token ends with it.

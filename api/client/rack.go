@@ -69,3 +69,13 @@ func eachDocument[T any](stream interface{ Recv() (*pb.Document, error) }, see f
 		}
 	}
 }
+
+// SetDomain gives the rack another domain. The names below the old one redirect to the new ones.
+func (c *Client) SetDomain(ctx context.Context, domain string) error {
+	return done(c.rpc.SetRackDomain(ctx, &pb.RackDomainRequest{Domain: domain, RequestId: requestID()}))
+}
+
+// ForgetDomain ends the redirects of a former domain of the rack.
+func (c *Client) ForgetDomain(ctx context.Context, domain string) error {
+	return done(c.rpc.SetRackDomain(ctx, &pb.RackDomainRequest{Domain: domain, Forget: true, RequestId: requestID()}))
+}

@@ -23,8 +23,7 @@ type NewToken struct {
 	Teams []api.TeamName
 }
 
-// CreateToken creates a token and returns its secret, which cannot be shown again.
-func (c *Client) CreateToken(ctx context.Context, t NewToken) (token api.Token, secret string, err error) {
+func (t NewToken) request() *pb.CreateTokenRequest {
 	r := &pb.CreateTokenRequest{
 		Name: t.Name, Role: t.Role, ExpiresSeconds: int64((t.Life + time.Second - 1) / time.Second), RequestId: requestID(),
 	}
@@ -34,10 +33,21 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (token api.Token, 
 	for _, team := range t.Teams {
 		r.Teams = append(r.Teams, string(team))
 	}
+	return r
+}
+
+// Invite creates a token whose secret nobody knows, and returns a link to the console. SignIn gives the secret to
+// whoever has the link, once. A second invitation with the same name replaces the first.
+func (c *Client) Invite(ctx context.Context, t NewToken) (Pass, error) {
+	return passOf(c.rpc.Invite(ctx, t.request()))
+}
+
+// CreateToken creates a token and returns its secret, which cannot be shown again.
+func (c *Client) CreateToken(ctx context.Context, t NewToken) (token api.Token, secret string, err error) {
 	if err := c.checkKnowsTeams(ctx, len(t.Teams) > 0); err != nil {
 		return api.Token{}, "", err
 	}
-	reply, err := c.rpc.CreateToken(ctx, r)
+	reply, err := c.rpc.CreateToken(ctx, t.request())
 	if err != nil {
 		return api.Token{}, "", pb.FromError(err)
 	}

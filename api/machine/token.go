@@ -1,10 +1,13 @@
 package machine
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
+	"encoding/pem"
+	"slices"
 	"strings"
 
 	"slipway/api"
@@ -53,4 +56,19 @@ func pinned(fingerprint string) *tls.Config {
 				"the server does not present the CA that the token pins; the token may be for another rack, or older than the rack CA: get a new one with: slipway rack join-token agent, or server for a server")
 		},
 	}
+}
+
+// FetchCA returns the PEM of the CA with a fingerprint, from a server that proves to be of its rack.
+func FetchCA(ctx context.Context, addr, fingerprint string) (string, error) {
+	conn, err := (&tls.Dialer{Config: pinned(fingerprint)}).DialContext(ctx, "tcp", addr)
+	if api.CodeOf(err) == api.CodeDenied {
+		return "", api.Errorf(api.CodeDenied, "the server at %s does not have the CA %.12s…; it is of another rack, or the "+
+			"rack has a new CA: ask an admin", addr, fingerprint)
+	} else if err != nil {
+		return "", api.Errorf(api.CodeUnavailable, "ask the server at %s for its CA: %w", addr, err)
+	}
+	defer conn.Close()
+	chain := conn.(*tls.Conn).ConnectionState().PeerCertificates
+	ca := chain[slices.IndexFunc(chain, func(c *x509.Certificate) bool { return Fingerprint(c) == fingerprint })]
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw})), nil
 }

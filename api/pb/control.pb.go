@@ -3206,6 +3206,7 @@ type CreateBuildRequest struct {
 	Options       []byte                 `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"` // api.BuildOptions
 	RequestId     string                 `protobuf:"bytes,8,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Project       []byte                 `protobuf:"bytes,9,opt,name=project,proto3" json:"project,omitempty"` // api.Project; empty if it is not known
+	Held          []byte                 `protobuf:"bytes,10,opt,name=held,proto3" json:"held,omitempty"`      // api.Held, without its manifest; empty if the manifest is in the source
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3303,6 +3304,321 @@ func (x *CreateBuildRequest) GetProject() []byte {
 	return nil
 }
 
+func (x *CreateBuildRequest) GetHeld() []byte {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
+type ChangeManifestRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Changes       [][]byte               `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`          // api.ManifestChange
+	Revision      *int64                 `protobuf:"varint,3,opt,name=revision,proto3,oneof" json:"revision,omitempty"` // that the manifest must have
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeManifestRequest) Reset() {
+	*x = ChangeManifestRequest{}
+	mi := &file_control_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeManifestRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeManifestRequest) ProtoMessage() {}
+
+func (x *ChangeManifestRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeManifestRequest.ProtoReflect.Descriptor instead.
+func (*ChangeManifestRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *ChangeManifestRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *ChangeManifestRequest) GetChanges() [][]byte {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *ChangeManifestRequest) GetRevision() int64 {
+	if x != nil && x.Revision != nil {
+		return *x.Revision
+	}
+	return 0
+}
+
+func (x *ChangeManifestRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type RenameAppRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenameAppRequest) Reset() {
+	*x = RenameAppRequest{}
+	mi := &file_control_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenameAppRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenameAppRequest) ProtoMessage() {}
+
+func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenameAppRequest.ProtoReflect.Descriptor instead.
+func (*RenameAppRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *RenameAppRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *RenameAppRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RenameAppRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type SharedVariableRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Team          string                 `protobuf:"bytes,1,opt,name=team,proto3" json:"team,omitempty"` // "" is the whole rack
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Value         string                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SharedVariableRequest) Reset() {
+	*x = SharedVariableRequest{}
+	mi := &file_control_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SharedVariableRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SharedVariableRequest) ProtoMessage() {}
+
+func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SharedVariableRequest.ProtoReflect.Descriptor instead.
+func (*SharedVariableRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *SharedVariableRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
+func (x *SharedVariableRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SharedVariableRequest) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *SharedVariableRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type RackDomainRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Domain        string                 `protobuf:"bytes,1,opt,name=domain,proto3" json:"domain,omitempty"`
+	Forget        bool                   `protobuf:"varint,2,opt,name=forget,proto3" json:"forget,omitempty"` // it is a former domain, whose names shall not redirect any more
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RackDomainRequest) Reset() {
+	*x = RackDomainRequest{}
+	mi := &file_control_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RackDomainRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RackDomainRequest) ProtoMessage() {}
+
+func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RackDomainRequest.ProtoReflect.Descriptor instead.
+func (*RackDomainRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *RackDomainRequest) GetDomain() string {
+	if x != nil {
+		return x.Domain
+	}
+	return ""
+}
+
+func (x *RackDomainRequest) GetForget() bool {
+	if x != nil {
+		return x.Forget
+	}
+	return false
+}
+
+func (x *RackDomainRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type ListRepositoriesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
+	Repository    string                 `protobuf:"bytes,2,opt,name=repository,proto3" json:"repository,omitempty"` // only this one, with its branches
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRepositoriesRequest) Reset() {
+	*x = ListRepositoriesRequest{}
+	mi := &file_control_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRepositoriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRepositoriesRequest) ProtoMessage() {}
+
+func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRepositoriesRequest.ProtoReflect.Descriptor instead.
+func (*ListRepositoriesRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *ListRepositoriesRequest) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *ListRepositoriesRequest) GetRepository() string {
+	if x != nil {
+		return x.Repository
+	}
+	return ""
+}
+
 type BuildChunk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
@@ -3312,7 +3628,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3640,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3653,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -3358,7 +3674,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3370,7 +3686,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3383,7 +3699,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -3418,7 +3734,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3430,7 +3746,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3443,7 +3759,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -3479,7 +3795,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3807,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +3820,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -3545,7 +3861,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3557,7 +3873,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3570,7 +3886,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -3608,7 +3924,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3620,7 +3936,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3633,7 +3949,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -3703,7 +4019,7 @@ type SetPipelineRequest struct {
 
 func (x *SetPipelineRequest) Reset() {
 	*x = SetPipelineRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3715,7 +4031,7 @@ func (x *SetPipelineRequest) String() string {
 func (*SetPipelineRequest) ProtoMessage() {}
 
 func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3728,7 +4044,7 @@ func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*SetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetPipelineRequest) GetApp() string {
@@ -3764,7 +4080,7 @@ type FreezeAppRequest struct {
 
 func (x *FreezeAppRequest) Reset() {
 	*x = FreezeAppRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3776,7 +4092,7 @@ func (x *FreezeAppRequest) String() string {
 func (*FreezeAppRequest) ProtoMessage() {}
 
 func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3789,7 +4105,7 @@ func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAppRequest.ProtoReflect.Descriptor instead.
 func (*FreezeAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *FreezeAppRequest) GetApp() string {
@@ -3831,7 +4147,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3843,7 +4159,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3856,7 +4172,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ProposeRequest) GetApp() string {
@@ -3891,7 +4207,7 @@ type GetProposalRequest struct {
 
 func (x *GetProposalRequest) Reset() {
 	*x = GetProposalRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3903,7 +4219,7 @@ func (x *GetProposalRequest) String() string {
 func (*GetProposalRequest) ProtoMessage() {}
 
 func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3916,7 +4232,7 @@ func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProposalRequest.ProtoReflect.Descriptor instead.
 func (*GetProposalRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *GetProposalRequest) GetApp() string {
@@ -3957,7 +4273,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3969,7 +4285,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3982,7 +4298,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -4059,7 +4375,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +4387,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4400,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -4127,7 +4443,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4139,7 +4455,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4152,7 +4468,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -4258,7 +4574,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4270,7 +4586,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4283,7 +4599,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -4309,7 +4625,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4321,7 +4637,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4334,7 +4650,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -4352,7 +4668,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4364,7 +4680,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4377,7 +4693,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 type ListRisksRequest struct {
@@ -4388,7 +4704,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4716,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4729,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 type NodeRequest struct {
@@ -4426,7 +4742,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4438,7 +4754,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4451,7 +4767,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -4484,7 +4800,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4496,7 +4812,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4509,7 +4825,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -4569,7 +4885,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4581,7 +4897,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4594,7 +4910,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 type SetEncryptionRequest struct {
@@ -4607,7 +4923,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4619,7 +4935,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4632,7 +4948,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -4657,7 +4973,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4669,7 +4985,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4998,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 type FinishUpgradeRequest struct {
@@ -4694,7 +5010,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +5022,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +5035,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -4739,7 +5055,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +5067,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +5080,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -4789,7 +5105,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4801,7 +5117,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4814,7 +5130,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 type RotateAuthorityRequest struct {
@@ -4829,7 +5145,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4841,7 +5157,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4854,7 +5170,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -4880,7 +5196,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4892,7 +5208,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4905,7 +5221,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -4924,7 +5240,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4936,7 +5252,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4949,7 +5265,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -4967,7 +5283,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4979,7 +5295,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4992,7 +5308,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 type PushImageRequest struct {
@@ -5007,7 +5323,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5019,7 +5335,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5032,7 +5348,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -5057,7 +5373,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5069,7 +5385,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5082,7 +5398,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 type PutCertificateRequest struct {
@@ -5096,7 +5412,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5108,7 +5424,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5121,7 +5437,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -5155,7 +5471,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5167,7 +5483,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5180,7 +5496,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -5209,7 +5525,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5221,7 +5537,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5234,7 +5550,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -5273,7 +5589,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5285,7 +5601,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5298,7 +5614,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -5312,7 +5628,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5324,7 +5640,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5337,7 +5653,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -5370,7 +5686,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5382,7 +5698,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5395,7 +5711,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -5413,7 +5729,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5425,7 +5741,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5438,7 +5754,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 type PutDNSProviderRequest struct {
@@ -5456,7 +5772,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5468,7 +5784,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5481,7 +5797,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -5529,7 +5845,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5541,7 +5857,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5554,7 +5870,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -5579,7 +5895,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5591,7 +5907,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5604,7 +5920,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 type PutAddressRequest struct {
@@ -5620,7 +5936,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5632,7 +5948,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5645,7 +5961,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -5693,7 +6009,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5705,7 +6021,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5718,7 +6034,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -5743,7 +6059,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5755,7 +6071,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5768,7 +6084,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 type PutDrainRequest struct {
@@ -5784,7 +6100,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5796,7 +6112,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5809,7 +6125,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -5857,7 +6173,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5869,7 +6185,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5882,7 +6198,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -5912,7 +6228,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5924,7 +6240,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5937,7 +6253,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -5986,7 +6302,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5998,7 +6314,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6011,7 +6327,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -6047,7 +6363,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6059,7 +6375,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6072,7 +6388,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -6113,7 +6429,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6125,7 +6441,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6138,7 +6454,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -6163,7 +6479,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6175,7 +6491,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6188,7 +6504,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 type PutRegistryRequest struct {
@@ -6203,7 +6519,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6215,7 +6531,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6228,7 +6544,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -6269,7 +6585,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6281,7 +6597,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6294,7 +6610,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -6319,7 +6635,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6331,7 +6647,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6344,7 +6660,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 type CreateTokenRequest struct {
@@ -6361,7 +6677,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6373,7 +6689,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6386,7 +6702,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -6441,7 +6757,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6453,7 +6769,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6466,7 +6782,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -6493,7 +6809,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6505,7 +6821,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6518,7 +6834,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -6545,7 +6861,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6557,7 +6873,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6570,7 +6886,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -6595,7 +6911,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6923,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6936,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 type PutLoginProviderRequest struct {
@@ -6634,7 +6950,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6646,7 +6962,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6659,7 +6975,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -6692,7 +7008,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6704,7 +7020,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6717,7 +7033,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -6737,7 +7053,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6749,7 +7065,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6762,7 +7078,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -6789,7 +7105,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6801,7 +7117,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6814,7 +7130,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -6839,7 +7155,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6851,7 +7167,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6864,7 +7180,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 type BeginLoginRequest struct {
@@ -6877,7 +7193,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6889,7 +7205,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6902,7 +7218,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -6928,7 +7244,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6940,7 +7256,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6953,7 +7269,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -6974,7 +7290,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6986,7 +7302,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6999,7 +7315,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -7033,7 +7349,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7045,7 +7361,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7058,7 +7374,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -7084,7 +7400,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7096,7 +7412,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7109,7 +7425,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -7128,7 +7444,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7140,7 +7456,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7153,7 +7469,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -7172,7 +7488,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7184,7 +7500,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7197,7 +7513,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -7215,7 +7531,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7227,7 +7543,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7240,7 +7556,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 type OpenConsoleRequest struct {
@@ -7251,7 +7567,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7263,7 +7579,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7276,7 +7592,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 type SignInRequest struct {
@@ -7287,7 +7603,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7299,7 +7615,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7312,7 +7628,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 type SignOutRequest struct {
@@ -7323,7 +7639,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7335,7 +7651,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7348,20 +7664,21 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 type PassReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Secret        string                 `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
 	Expires       int64                  `protobuf:"varint,2,opt,name=expires,proto3" json:"expires,omitempty"` // ns since 1970
+	Token         string                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`      // the secret of the token, if the link was an invitation
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7373,7 +7690,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7386,7 +7703,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -7403,6 +7720,13 @@ func (x *PassReply) GetExpires() int64 {
 	return 0
 }
 
+func (x *PassReply) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 type ListPoolsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -7411,7 +7735,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7423,7 +7747,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7436,7 +7760,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 type PutPoolRequest struct {
@@ -7449,7 +7773,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7461,7 +7785,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7474,7 +7798,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -7503,7 +7827,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7515,7 +7839,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,7 +7852,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -7580,7 +7904,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7592,7 +7916,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7605,7 +7929,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -7723,7 +8047,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7735,7 +8059,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7748,7 +8072,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -7967,7 +8291,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7979,7 +8303,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7992,7 +8316,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Open) GetKind() string {
@@ -8117,7 +8441,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8129,7 +8453,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8142,7 +8466,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -8168,7 +8492,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8180,7 +8504,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8193,7 +8517,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{135}
+	return file_control_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -8216,7 +8540,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8228,7 +8552,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8241,7 +8565,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{136}
+	return file_control_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Failure) GetCode() string {
@@ -8539,7 +8863,7 @@ const file_control_proto_rawDesc = "" +
 	"\tbase_size\x18\x05 \x01(\x03R\bbaseSize\"?\n" +
 	"\x11UploadSourceReply\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x03R\x04size\"\x8d\x02\n" +
+	"\x04size\x18\x02 \x01(\x03R\x04size\"\xa1\x02\n" +
 	"\x12CreateBuildRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x1a\n" +
@@ -8550,7 +8874,37 @@ const file_control_proto_rawDesc = "" +
 	"\aoptions\x18\a \x01(\fR\aoptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\b \x01(\tR\trequestId\x12\x18\n" +
-	"\aproject\x18\t \x01(\fR\aproject\" \n" +
+	"\aproject\x18\t \x01(\fR\aproject\x12\x12\n" +
+	"\x04held\x18\n" +
+	" \x01(\fR\x04held\"\x90\x01\n" +
+	"\x15ChangeManifestRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
+	"\achanges\x18\x02 \x03(\fR\achanges\x12\x1f\n" +
+	"\brevision\x18\x03 \x01(\x03H\x00R\brevision\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestIdB\v\n" +
+	"\t_revision\"W\n" +
+	"\x10RenameAppRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"t\n" +
+	"\x15SharedVariableRequest\x12\x12\n" +
+	"\x04team\x18\x01 \x01(\tR\x04team\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\tR\x05value\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"b\n" +
+	"\x11RackDomainRequest\x12\x16\n" +
+	"\x06domain\x18\x01 \x01(\tR\x06domain\x12\x16\n" +
+	"\x06forget\x18\x02 \x01(\bR\x06forget\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"M\n" +
+	"\x17ListRepositoriesRequest\x12\x12\n" +
+	"\x04host\x18\x01 \x01(\tR\x04host\x12\x1e\n" +
+	"\n" +
+	"repository\x18\x02 \x01(\tR\n" +
+	"repository\" \n" +
 	"\n" +
 	"BuildChunk\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"[\n" +
@@ -8852,10 +9206,11 @@ const file_control_proto_rawDesc = "" +
 	"\x10GetCallerRequest\"\x14\n" +
 	"\x12OpenConsoleRequest\"\x0f\n" +
 	"\rSignInRequest\"\x10\n" +
-	"\x0eSignOutRequest\"=\n" +
+	"\x0eSignOutRequest\"S\n" +
 	"\tPassReply\x12\x16\n" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x03R\aexpires\"\x12\n" +
+	"\aexpires\x18\x02 \x01(\x03R\aexpires\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\"\x12\n" +
 	"\x10ListPoolsRequest\"C\n" +
 	"\x0ePutPoolRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\fR\x04pool\x12\x1d\n" +
@@ -8931,7 +9286,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06object\x18\x04 \x01(\tR\x06object2\x9bi\n" +
+	"\x06object\x18\x04 \x01(\tR\x06object2\x95o\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -8950,7 +9305,16 @@ const file_control_proto_rawDesc = "" +
 	"\tExpireApp\x12\x1c.slipway.v1.ExpireAppRequest\x1a\x11.slipway.v1.Empty\x12:\n" +
 	"\n" +
 	"GetNetwork\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12B\n" +
-	"\fCloseNetwork\x12\x1f.slipway.v1.CloseNetworkRequest\x1a\x11.slipway.v1.Empty\x12=\n" +
+	"\fCloseNetwork\x12\x1f.slipway.v1.CloseNetworkRequest\x1a\x11.slipway.v1.Empty\x127\n" +
+	"\aStopApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x128\n" +
+	"\bStartApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12?\n" +
+	"\tRenameApp\x12\x1c.slipway.v1.RenameAppRequest\x1a\x14.slipway.v1.Document\x12;\n" +
+	"\vGetManifest\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12I\n" +
+	"\x0eChangeManifest\x12!.slipway.v1.ChangeManifestRequest\x1a\x14.slipway.v1.Document\x12O\n" +
+	"\x13ListSharedVariables\x12!.slipway.v1.SharedVariableRequest\x1a\x15.slipway.v1.Documents\x12I\n" +
+	"\x11PutSharedVariable\x12!.slipway.v1.SharedVariableRequest\x1a\x11.slipway.v1.Empty\x12L\n" +
+	"\x14RemoveSharedVariable\x12!.slipway.v1.SharedVariableRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
+	"\rSetRackDomain\x12\x1d.slipway.v1.RackDomainRequest\x1a\x11.slipway.v1.Empty\x12=\n" +
 	"\bPauseApp\x12\x1b.slipway.v1.PauseAppRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\tResumeApp\x12\x1a.slipway.v1.ServiceRequest\x1a\x14.slipway.v1.Document\x12@\n" +
 	"\x10CancelDeployment\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12B\n" +
@@ -9050,7 +9414,8 @@ const file_control_proto_rawDesc = "" +
 	"\x06GetAWS\x12\x19.slipway.v1.GetAWSRequest\x1a\x14.slipway.v1.Document\x129\n" +
 	"\x06PutAWS\x12\x19.slipway.v1.PutAWSRequest\x1a\x14.slipway.v1.Document\x12<\n" +
 	"\tRemoveAWS\x12\x1c.slipway.v1.RemoveAWSRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
-	"\fListGitHosts\x12\x1a.slipway.v1.GetRackRequest\x1a\x15.slipway.v1.Documents\x12>\n" +
+	"\fListGitHosts\x12\x1a.slipway.v1.GetRackRequest\x1a\x15.slipway.v1.Documents\x12N\n" +
+	"\x10ListRepositories\x12#.slipway.v1.ListRepositoriesRequest\x1a\x15.slipway.v1.Documents\x12>\n" +
 	"\n" +
 	"PutGitHost\x12\x1a.slipway.v1.GitHostRequest\x1a\x14.slipway.v1.Document\x12>\n" +
 	"\rRemoveGitHost\x12\x1a.slipway.v1.GitHostRequest\x1a\x11.slipway.v1.Empty\x128\n" +
@@ -9157,7 +9522,8 @@ const file_control_proto_rawDesc = "" +
 	"\x0eGetDeviceLogin\x12\x1e.slipway.v1.DeviceLoginRequest\x1a\x14.slipway.v1.Document\x12D\n" +
 	"\x0fDenyDeviceLogin\x12\x1e.slipway.v1.DeviceLoginRequest\x1a\x11.slipway.v1.Empty\x12?\n" +
 	"\bLogInJob\x12\x1b.slipway.v1.LogInJobRequest\x1a\x16.slipway.v1.LoginReply\x12?\n" +
-	"\tGetCaller\x12\x1c.slipway.v1.GetCallerRequest\x1a\x14.slipway.v1.Document\x12D\n" +
+	"\tGetCaller\x12\x1c.slipway.v1.GetCallerRequest\x1a\x14.slipway.v1.Document\x12?\n" +
+	"\x06Invite\x12\x1e.slipway.v1.CreateTokenRequest\x1a\x15.slipway.v1.PassReply\x12D\n" +
 	"\vOpenConsole\x12\x1e.slipway.v1.OpenConsoleRequest\x1a\x15.slipway.v1.PassReply\x12:\n" +
 	"\x06SignIn\x12\x19.slipway.v1.SignInRequest\x1a\x15.slipway.v1.PassReply\x128\n" +
 	"\aSignOut\x12\x1a.slipway.v1.SignOutRequest\x1a\x11.slipway.v1.EmptyB\x10Z\x0eslipway/api/pbb\x06proto3"
@@ -9174,7 +9540,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 144)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -9228,115 +9594,120 @@ var file_control_proto_goTypes = []any{
 	(*UploadSourceRequest)(nil),               // 49: slipway.v1.UploadSourceRequest
 	(*UploadSourceReply)(nil),                 // 50: slipway.v1.UploadSourceReply
 	(*CreateBuildRequest)(nil),                // 51: slipway.v1.CreateBuildRequest
-	(*BuildChunk)(nil),                        // 52: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 53: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 54: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 55: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 56: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 57: slipway.v1.SetEnvRequest
-	(*SetPipelineRequest)(nil),                // 58: slipway.v1.SetPipelineRequest
-	(*FreezeAppRequest)(nil),                  // 59: slipway.v1.FreezeAppRequest
-	(*ProposeRequest)(nil),                    // 60: slipway.v1.ProposeRequest
-	(*GetProposalRequest)(nil),                // 61: slipway.v1.GetProposalRequest
-	(*ScaleRequest)(nil),                      // 62: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 63: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 64: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 65: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 66: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 67: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 68: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 69: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 70: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 71: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 72: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 73: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 74: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 75: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 76: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 77: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 78: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 79: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 80: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 81: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 82: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 83: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 84: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 85: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 86: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 87: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 88: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 89: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 90: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 91: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 92: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 93: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 94: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 95: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 96: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 97: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 98: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 99: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 100: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 101: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 102: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 103: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 104: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 105: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 106: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 107: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 108: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 109: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 110: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 111: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 112: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 113: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 114: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 115: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 116: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 117: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 118: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 119: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 120: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 121: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 122: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 123: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 124: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 125: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 126: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 127: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 128: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 129: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 130: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 131: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 132: slipway.v1.Frame
-	(*Open)(nil),                              // 133: slipway.v1.Open
-	(*Resize)(nil),                            // 134: slipway.v1.Resize
-	(*Exit)(nil),                              // 135: slipway.v1.Exit
-	(*Failure)(nil),                           // 136: slipway.v1.Failure
-	nil,                                       // 137: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 138: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 139: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 140: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 141: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 142: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 143: slipway.v1.RunRequest.EnvEntry
+	(*ChangeManifestRequest)(nil),             // 52: slipway.v1.ChangeManifestRequest
+	(*RenameAppRequest)(nil),                  // 53: slipway.v1.RenameAppRequest
+	(*SharedVariableRequest)(nil),             // 54: slipway.v1.SharedVariableRequest
+	(*RackDomainRequest)(nil),                 // 55: slipway.v1.RackDomainRequest
+	(*ListRepositoriesRequest)(nil),           // 56: slipway.v1.ListRepositoriesRequest
+	(*BuildChunk)(nil),                        // 57: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 58: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 59: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 60: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 61: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 62: slipway.v1.SetEnvRequest
+	(*SetPipelineRequest)(nil),                // 63: slipway.v1.SetPipelineRequest
+	(*FreezeAppRequest)(nil),                  // 64: slipway.v1.FreezeAppRequest
+	(*ProposeRequest)(nil),                    // 65: slipway.v1.ProposeRequest
+	(*GetProposalRequest)(nil),                // 66: slipway.v1.GetProposalRequest
+	(*ScaleRequest)(nil),                      // 67: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 68: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 69: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 70: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 71: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 72: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 73: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 74: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 75: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 76: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 77: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 78: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 79: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 80: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 81: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 82: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 83: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 84: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 85: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 86: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 87: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 88: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 89: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 90: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 91: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 92: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 93: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 94: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 95: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 96: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 97: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 98: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 99: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 100: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 101: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 102: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 103: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 104: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 105: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 106: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 107: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 108: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 109: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 110: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 111: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 112: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 113: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 114: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 115: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 116: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 117: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 118: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 119: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 120: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 121: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 122: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 123: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 124: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 125: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 126: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 127: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 128: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 129: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 130: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 131: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 132: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 133: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 134: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 135: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 136: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 137: slipway.v1.Frame
+	(*Open)(nil),                              // 138: slipway.v1.Open
+	(*Resize)(nil),                            // 139: slipway.v1.Resize
+	(*Exit)(nil),                              // 140: slipway.v1.Exit
+	(*Failure)(nil),                           // 141: slipway.v1.Failure
+	nil,                                       // 142: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 143: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 144: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 145: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 146: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 147: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 148: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	137, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	142, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
 	48,  // 1: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	138, // 2: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	139, // 3: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	65,  // 4: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	66,  // 5: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	140, // 6: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	141, // 7: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	142, // 8: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	116, // 9: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	143, // 10: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	133, // 11: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	134, // 12: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	135, // 13: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	136, // 14: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	143, // 2: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	144, // 3: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	70,  // 4: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	71,  // 5: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	145, // 6: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	146, // 7: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	147, // 8: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	121, // 9: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	148, // 10: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	138, // 11: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	139, // 12: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	140, // 13: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	141, // 14: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 15: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 16: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 17: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -9353,398 +9724,420 @@ var file_control_proto_depIdxs = []int32{
 	44,  // 28: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
 	7,   // 29: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
 	43,  // 30: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	45,  // 31: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	34,  // 32: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	7,   // 33: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 34: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 35: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	7,   // 36: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	23,  // 37: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 38: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 39: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 40: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 41: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	24,  // 42: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
-	23,  // 43: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	7,   // 44: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	21,  // 45: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	21,  // 46: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	21,  // 47: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	25,  // 48: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	26,  // 49: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	23,  // 50: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
-	41,  // 51: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
-	40,  // 52: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
-	42,  // 53: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
-	42,  // 54: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
-	42,  // 55: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
-	6,   // 56: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 57: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 58: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 59: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	17,  // 60: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	16,  // 61: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 62: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 63: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	7,   // 64: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	11,  // 65: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	46,  // 66: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	49,  // 67: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	51,  // 68: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 69: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	19,  // 70: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	19,  // 71: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	53,  // 72: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	54,  // 73: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 74: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	19,  // 75: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	55,  // 76: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	19,  // 77: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	57,  // 78: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	19,  // 79: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	19,  // 80: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	19,  // 81: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 82: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
-	58,  // 83: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
-	59,  // 84: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
-	60,  // 85: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
-	60,  // 86: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
-	7,   // 87: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
-	61,  // 88: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
-	19,  // 89: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
-	19,  // 90: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
-	7,   // 91: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	19,  // 92: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	19,  // 93: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 94: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	62,  // 95: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	34,  // 96: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 97: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	19,  // 98: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	18,  // 99: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 100: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	19,  // 101: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 102: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 103: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 104: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	22,  // 105: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 106: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 107: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	19,  // 108: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	19,  // 109: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	20,  // 110: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	20,  // 111: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	27,  // 112: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	28,  // 113: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	29,  // 114: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	30,  // 115: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	27,  // 116: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	31,  // 117: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	32,  // 118: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	33,  // 119: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	3,   // 120: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	12,  // 121: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
-	12,  // 122: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
-	7,   // 123: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
-	13,  // 124: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
-	7,   // 125: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
-	14,  // 126: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
-	15,  // 127: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
-	14,  // 128: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
-	7,   // 129: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	38,  // 130: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	19,  // 131: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	35,  // 132: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
-	7,   // 133: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
-	36,  // 134: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
-	19,  // 135: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
-	19,  // 136: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
-	0,   // 137: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
-	37,  // 138: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
-	37,  // 139: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	130, // 140: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	19,  // 141: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	19,  // 142: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	131, // 143: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	132, // 144: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	19,  // 145: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	34,  // 146: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	63,  // 147: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	64,  // 148: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	68,  // 149: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	67,  // 150: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 151: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	69,  // 152: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	69,  // 153: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	70,  // 154: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	69,  // 155: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	128, // 156: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	129, // 157: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	71,  // 158: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	75,  // 159: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	73,  // 160: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	74,  // 161: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 162: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	72,  // 163: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	76,  // 164: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	77,  // 165: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	78,  // 166: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	80,  // 167: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	81,  // 168: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	102, // 169: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	103, // 170: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	104, // 171: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	82,  // 172: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	83,  // 173: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	84,  // 174: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	84,  // 175: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	85,  // 176: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	86,  // 177: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	87,  // 178: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	88,  // 179: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	89,  // 180: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	90,  // 181: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	91,  // 182: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	92,  // 183: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	93,  // 184: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	94,  // 185: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	95,  // 186: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	96,  // 187: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	97,  // 188: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	97,  // 189: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 190: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	98,  // 191: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	99,  // 192: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	99,  // 193: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	100, // 194: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	101, // 195: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	105, // 196: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	106, // 197: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	108, // 198: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	109, // 199: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	110, // 200: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	111, // 201: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	112, // 202: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	113, // 203: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	114, // 204: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	114, // 205: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	114, // 206: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	115, // 207: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	116, // 208: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	118, // 209: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	120, // 210: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	121, // 211: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	121, // 212: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	122, // 213: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	123, // 214: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	124, // 215: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	125, // 216: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	126, // 217: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 218: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 219: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 220: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 221: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 222: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 223: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 224: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 225: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 226: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 227: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 228: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 229: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 230: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 231: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 232: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 233: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 234: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 235: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 236: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 237: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 238: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 239: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 240: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 241: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 242: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 243: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 244: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 245: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 246: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 247: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 248: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 249: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 250: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 251: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 252: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 253: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 254: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 255: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 256: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 257: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 258: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 259: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 260: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 261: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 262: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 263: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 264: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 265: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 266: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 267: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 268: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	47,  // 269: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	50,  // 270: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 271: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 272: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 273: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	52,  // 274: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 275: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	132, // 276: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 277: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 278: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 279: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	56,  // 280: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 281: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 282: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 283: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 284: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 285: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 286: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 287: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 288: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 289: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 290: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 291: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 292: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 293: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	2,   // 294: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 295: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 296: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 297: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 298: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 299: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 300: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 301: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 302: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 303: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 304: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 305: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 306: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	52,  // 307: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 308: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 309: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 310: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 311: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 312: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 313: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 314: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 315: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 316: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 317: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 318: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 319: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 320: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 321: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 322: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 323: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	1,   // 324: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 325: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 326: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 327: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 328: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 329: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 330: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 331: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	2,   // 332: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 333: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 334: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 335: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 336: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 337: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 338: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 339: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 340: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 341: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 342: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 343: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 344: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 345: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 346: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	132, // 347: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 348: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 349: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 350: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 351: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 352: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 353: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 354: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 355: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 356: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 357: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 358: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 359: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 360: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 361: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 362: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 363: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 364: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 365: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 366: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 367: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 368: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	79,  // 369: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 370: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 371: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 372: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 373: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 374: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 375: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 376: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 377: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 378: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 379: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 380: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 381: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 382: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 383: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 384: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 385: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 386: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 387: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 388: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 389: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 390: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 391: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 392: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 393: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 394: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 395: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 396: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 397: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 398: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 399: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	107, // 400: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 401: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	107, // 402: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 403: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 404: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 405: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 406: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 407: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 408: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 409: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 410: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	117, // 411: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	119, // 412: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 413: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 414: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 415: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	119, // 416: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 417: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	127, // 418: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	127, // 419: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 420: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	218, // [218:421] is the sub-list for method output_type
-	15,  // [15:218] is the sub-list for method input_type
+	7,   // 31: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
+	7,   // 32: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
+	53,  // 33: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
+	7,   // 34: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
+	52,  // 35: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
+	54,  // 36: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
+	54,  // 37: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	54,  // 38: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	55,  // 39: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
+	45,  // 40: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	34,  // 41: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	7,   // 42: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 43: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 44: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	7,   // 45: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	23,  // 46: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 47: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 48: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 49: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 50: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	24,  // 51: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
+	23,  // 52: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	7,   // 53: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	21,  // 54: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	21,  // 55: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	21,  // 56: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
+	25,  // 57: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	26,  // 58: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	23,  // 59: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
+	41,  // 60: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
+	40,  // 61: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
+	42,  // 62: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
+	42,  // 63: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
+	42,  // 64: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
+	6,   // 65: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 66: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 67: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 68: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	17,  // 69: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	16,  // 70: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 71: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 72: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	7,   // 73: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	11,  // 74: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	46,  // 75: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	49,  // 76: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	51,  // 77: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 78: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	19,  // 79: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	19,  // 80: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	58,  // 81: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	59,  // 82: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 83: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	19,  // 84: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	60,  // 85: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	19,  // 86: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	62,  // 87: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	19,  // 88: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	19,  // 89: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	19,  // 90: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 91: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
+	63,  // 92: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	64,  // 93: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	65,  // 94: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	65,  // 95: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	7,   // 96: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
+	66,  // 97: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	19,  // 98: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
+	19,  // 99: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
+	7,   // 100: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	19,  // 101: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	19,  // 102: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 103: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	67,  // 104: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	34,  // 105: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 106: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	19,  // 107: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	18,  // 108: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 109: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	19,  // 110: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 111: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 112: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 113: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	22,  // 114: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 115: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 116: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	19,  // 117: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	19,  // 118: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	20,  // 119: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	20,  // 120: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	27,  // 121: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	28,  // 122: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	29,  // 123: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	30,  // 124: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	27,  // 125: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	31,  // 126: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	32,  // 127: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	33,  // 128: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 129: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	56,  // 130: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
+	12,  // 131: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	12,  // 132: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	7,   // 133: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	13,  // 134: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	7,   // 135: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	14,  // 136: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	15,  // 137: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	14,  // 138: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	7,   // 139: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	38,  // 140: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	19,  // 141: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	35,  // 142: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
+	7,   // 143: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
+	36,  // 144: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
+	19,  // 145: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
+	19,  // 146: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
+	0,   // 147: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
+	37,  // 148: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
+	37,  // 149: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
+	135, // 150: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	19,  // 151: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	19,  // 152: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	136, // 153: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	137, // 154: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	19,  // 155: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	34,  // 156: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	68,  // 157: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	69,  // 158: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	73,  // 159: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	72,  // 160: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 161: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	74,  // 162: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	74,  // 163: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	75,  // 164: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	74,  // 165: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	133, // 166: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	134, // 167: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	76,  // 168: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	80,  // 169: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	78,  // 170: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	79,  // 171: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 172: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	77,  // 173: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	81,  // 174: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	82,  // 175: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	83,  // 176: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	85,  // 177: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	86,  // 178: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	107, // 179: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	108, // 180: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	109, // 181: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	87,  // 182: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	88,  // 183: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	89,  // 184: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	89,  // 185: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	90,  // 186: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	91,  // 187: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	92,  // 188: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	93,  // 189: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	94,  // 190: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	95,  // 191: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	96,  // 192: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	97,  // 193: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	98,  // 194: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	99,  // 195: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	100, // 196: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	101, // 197: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	102, // 198: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	102, // 199: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	7,   // 200: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	103, // 201: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	104, // 202: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	104, // 203: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	105, // 204: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	106, // 205: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	110, // 206: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	111, // 207: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	113, // 208: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	114, // 209: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	115, // 210: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	116, // 211: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	117, // 212: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	118, // 213: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	119, // 214: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	119, // 215: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	119, // 216: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	120, // 217: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	121, // 218: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	123, // 219: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	125, // 220: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	126, // 221: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	126, // 222: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	127, // 223: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	128, // 224: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	111, // 225: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	129, // 226: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	130, // 227: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	131, // 228: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 229: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 230: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 231: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 232: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 233: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 234: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 235: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 236: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 237: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 238: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 239: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 240: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 241: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 242: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 243: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 244: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 245: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 246: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 247: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 248: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 249: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	2,   // 250: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 251: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 252: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 253: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 254: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 255: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 256: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 257: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 258: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 259: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 260: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 261: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 262: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 263: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 264: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 265: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 266: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 267: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 268: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 269: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 270: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 271: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 272: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 273: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 274: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 275: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 276: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 277: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 278: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 279: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 280: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 281: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 282: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 283: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 284: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 285: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 286: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 287: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 288: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	47,  // 289: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	50,  // 290: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 291: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 292: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 293: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	57,  // 294: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 295: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	137, // 296: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 297: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 298: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 299: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	61,  // 300: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 301: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 302: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 303: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 304: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 305: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 306: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 307: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 308: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 309: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 310: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 311: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 312: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 313: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	2,   // 314: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 315: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 316: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 317: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 318: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 319: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 320: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 321: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 322: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 323: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 324: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 325: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 326: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	57,  // 327: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 328: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 329: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 330: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 331: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 332: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 333: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 334: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 335: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 336: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 337: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 338: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 339: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 340: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 341: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 342: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 343: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 344: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 345: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 346: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 347: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 348: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 349: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 350: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 351: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 352: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	2,   // 353: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 354: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 355: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 356: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 357: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 358: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 359: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 360: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 361: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 362: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 363: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 364: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 365: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 366: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 367: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	137, // 368: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 369: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 370: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 371: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 372: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 373: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 374: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 375: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 376: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 377: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 378: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 379: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 380: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 381: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 382: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 383: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 384: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 385: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 386: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 387: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 388: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 389: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	84,  // 390: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 391: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 392: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 393: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 394: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 395: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 396: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 397: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 398: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 399: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 400: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 401: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 402: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 403: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 404: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 405: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 406: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 407: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 408: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 409: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 410: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 411: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 412: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 413: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 414: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 415: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 416: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 417: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 418: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 419: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 420: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	112, // 421: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 422: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	112, // 423: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 424: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 425: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 426: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 427: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 428: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 429: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 430: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 431: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	122, // 432: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	124, // 433: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 434: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 435: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 436: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	124, // 437: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 438: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	132, // 439: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	132, // 440: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	132, // 441: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 442: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	229, // [229:443] is the sub-list for method output_type
+	15,  // [15:229] is the sub-list for method input_type
 	15,  // [15:15] is the sub-list for extension type_name
 	15,  // [15:15] is the sub-list for extension extendee
 	0,   // [0:15] is the sub-list for field type_name
@@ -9755,16 +10148,17 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[62].OneofWrappers = []any{}
-	file_control_proto_msgTypes[64].OneofWrappers = []any{
+	file_control_proto_msgTypes[52].OneofWrappers = []any{}
+	file_control_proto_msgTypes[67].OneofWrappers = []any{}
+	file_control_proto_msgTypes[69].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[70].OneofWrappers = []any{}
-	file_control_proto_msgTypes[132].OneofWrappers = []any{
+	file_control_proto_msgTypes[75].OneofWrappers = []any{}
+	file_control_proto_msgTypes[137].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -9784,7 +10178,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   144,
+			NumMessages:   149,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -41,6 +41,15 @@ const (
 	Control_ExpireApp_FullMethodName                  = "/slipway.v1.Control/ExpireApp"
 	Control_GetNetwork_FullMethodName                 = "/slipway.v1.Control/GetNetwork"
 	Control_CloseNetwork_FullMethodName               = "/slipway.v1.Control/CloseNetwork"
+	Control_StopApp_FullMethodName                    = "/slipway.v1.Control/StopApp"
+	Control_StartApp_FullMethodName                   = "/slipway.v1.Control/StartApp"
+	Control_RenameApp_FullMethodName                  = "/slipway.v1.Control/RenameApp"
+	Control_GetManifest_FullMethodName                = "/slipway.v1.Control/GetManifest"
+	Control_ChangeManifest_FullMethodName             = "/slipway.v1.Control/ChangeManifest"
+	Control_ListSharedVariables_FullMethodName        = "/slipway.v1.Control/ListSharedVariables"
+	Control_PutSharedVariable_FullMethodName          = "/slipway.v1.Control/PutSharedVariable"
+	Control_RemoveSharedVariable_FullMethodName       = "/slipway.v1.Control/RemoveSharedVariable"
+	Control_SetRackDomain_FullMethodName              = "/slipway.v1.Control/SetRackDomain"
 	Control_PauseApp_FullMethodName                   = "/slipway.v1.Control/PauseApp"
 	Control_ResumeApp_FullMethodName                  = "/slipway.v1.Control/ResumeApp"
 	Control_CancelDeployment_FullMethodName           = "/slipway.v1.Control/CancelDeployment"
@@ -131,6 +140,7 @@ const (
 	Control_PutAWS_FullMethodName                     = "/slipway.v1.Control/PutAWS"
 	Control_RemoveAWS_FullMethodName                  = "/slipway.v1.Control/RemoveAWS"
 	Control_ListGitHosts_FullMethodName               = "/slipway.v1.Control/ListGitHosts"
+	Control_ListRepositories_FullMethodName           = "/slipway.v1.Control/ListRepositories"
 	Control_PutGitHost_FullMethodName                 = "/slipway.v1.Control/PutGitHost"
 	Control_RemoveGitHost_FullMethodName              = "/slipway.v1.Control/RemoveGitHost"
 	Control_ListGit_FullMethodName                    = "/slipway.v1.Control/ListGit"
@@ -225,6 +235,7 @@ const (
 	Control_DenyDeviceLogin_FullMethodName            = "/slipway.v1.Control/DenyDeviceLogin"
 	Control_LogInJob_FullMethodName                   = "/slipway.v1.Control/LogInJob"
 	Control_GetCaller_FullMethodName                  = "/slipway.v1.Control/GetCaller"
+	Control_Invite_FullMethodName                     = "/slipway.v1.Control/Invite"
 	Control_OpenConsole_FullMethodName                = "/slipway.v1.Control/OpenConsole"
 	Control_SignIn_FullMethodName                     = "/slipway.v1.Control/SignIn"
 	Control_SignOut_FullMethodName                    = "/slipway.v1.Control/SignOut"
@@ -252,6 +263,17 @@ type ControlClient interface {
 	ExpireApp(ctx context.Context, in *ExpireAppRequest, opts ...grpc.CallOption) (*Empty, error)
 	GetNetwork(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	CloseNetwork(ctx context.Context, in *CloseNetworkRequest, opts ...grpc.CallOption) (*Empty, error)
+	// StopApp deploys an app without any process, and StartApp with them again.
+	StopApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
+	StartApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
+	// RenameApp begins to rename an app. The leader finishes that.
+	RenameApp(ctx context.Context, in *RenameAppRequest, opts ...grpc.CallOption) (*Document, error)
+	GetManifest(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
+	ChangeManifest(ctx context.Context, in *ChangeManifestRequest, opts ...grpc.CallOption) (*Document, error)
+	ListSharedVariables(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Documents, error)
+	PutSharedVariable(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Empty, error)
+	RemoveSharedVariable(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Empty, error)
+	SetRackDomain(ctx context.Context, in *RackDomainRequest, opts ...grpc.CallOption) (*Empty, error)
 	PauseApp(ctx context.Context, in *PauseAppRequest, opts ...grpc.CallOption) (*Document, error)
 	ResumeApp(ctx context.Context, in *ServiceRequest, opts ...grpc.CallOption) (*Document, error)
 	CancelDeployment(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
@@ -359,6 +381,8 @@ type ControlClient interface {
 	RemoveAWS(ctx context.Context, in *RemoveAWSRequest, opts ...grpc.CallOption) (*Empty, error)
 	// Git hosts, the apps that follow their repositories, and previews. Tokens and keys are never shown.
 	ListGitHosts(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Documents, error)
+	// ListRepositories lists those that the caller may connect, or the branches of one of them.
+	ListRepositories(ctx context.Context, in *ListRepositoriesRequest, opts ...grpc.CallOption) (*Documents, error)
 	PutGitHost(ctx context.Context, in *GitHostRequest, opts ...grpc.CallOption) (*Document, error)
 	RemoveGitHost(ctx context.Context, in *GitHostRequest, opts ...grpc.CallOption) (*Empty, error)
 	ListGit(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -493,6 +517,8 @@ type ControlClient interface {
 	LogInJob(ctx context.Context, in *LogInJobRequest, opts ...grpc.CallOption) (*LoginReply, error)
 	// The console. A pass has the rights of the token that it was made for, for some hours.
 	GetCaller(ctx context.Context, in *GetCallerRequest, opts ...grpc.CallOption) (*Document, error)
+	// Invite makes a token whose secret nobody knows, and a link. SignIn gives the secret to whoever has the link.
+	Invite(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*PassReply, error)
 	// OpenConsole makes a link: a secret for SignIn that works once, for some minutes.
 	OpenConsole(ctx context.Context, in *OpenConsoleRequest, opts ...grpc.CallOption) (*PassReply, error)
 	// SignIn exchanges the link that the caller has as its token for a pass.
@@ -671,6 +697,96 @@ func (c *controlClient) CloseNetwork(ctx context.Context, in *CloseNetworkReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Empty)
 	err := c.cc.Invoke(ctx, Control_CloseNetwork_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) StopApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_StopApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) StartApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_StartApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RenameApp(ctx context.Context, in *RenameAppRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_RenameApp_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GetManifest(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetManifest_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ChangeManifest(ctx context.Context, in *ChangeManifestRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ChangeManifest_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListSharedVariables(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListSharedVariables_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PutSharedVariable(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_PutSharedVariable_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) RemoveSharedVariable(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_RemoveSharedVariable_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) SetRackDomain(ctx context.Context, in *RackDomainRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_SetRackDomain_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1613,6 +1729,16 @@ func (c *controlClient) ListGitHosts(ctx context.Context, in *GetRackRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
 	err := c.cc.Invoke(ctx, Control_ListGitHosts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListRepositories(ctx context.Context, in *ListRepositoriesRequest, opts ...grpc.CallOption) (*Documents, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Documents)
+	err := c.cc.Invoke(ctx, Control_ListRepositories_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -2574,6 +2700,16 @@ func (c *controlClient) GetCaller(ctx context.Context, in *GetCallerRequest, opt
 	return out, nil
 }
 
+func (c *controlClient) Invite(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*PassReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PassReply)
+	err := c.cc.Invoke(ctx, Control_Invite_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) OpenConsole(ctx context.Context, in *OpenConsoleRequest, opts ...grpc.CallOption) (*PassReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PassReply)
@@ -2626,6 +2762,17 @@ type ControlServer interface {
 	ExpireApp(context.Context, *ExpireAppRequest) (*Empty, error)
 	GetNetwork(context.Context, *AppRequest) (*Document, error)
 	CloseNetwork(context.Context, *CloseNetworkRequest) (*Empty, error)
+	// StopApp deploys an app without any process, and StartApp with them again.
+	StopApp(context.Context, *AppRequest) (*Document, error)
+	StartApp(context.Context, *AppRequest) (*Document, error)
+	// RenameApp begins to rename an app. The leader finishes that.
+	RenameApp(context.Context, *RenameAppRequest) (*Document, error)
+	GetManifest(context.Context, *AppRequest) (*Document, error)
+	ChangeManifest(context.Context, *ChangeManifestRequest) (*Document, error)
+	ListSharedVariables(context.Context, *SharedVariableRequest) (*Documents, error)
+	PutSharedVariable(context.Context, *SharedVariableRequest) (*Empty, error)
+	RemoveSharedVariable(context.Context, *SharedVariableRequest) (*Empty, error)
+	SetRackDomain(context.Context, *RackDomainRequest) (*Empty, error)
 	PauseApp(context.Context, *PauseAppRequest) (*Document, error)
 	ResumeApp(context.Context, *ServiceRequest) (*Document, error)
 	CancelDeployment(context.Context, *AppRequest) (*Document, error)
@@ -2733,6 +2880,8 @@ type ControlServer interface {
 	RemoveAWS(context.Context, *RemoveAWSRequest) (*Empty, error)
 	// Git hosts, the apps that follow their repositories, and previews. Tokens and keys are never shown.
 	ListGitHosts(context.Context, *GetRackRequest) (*Documents, error)
+	// ListRepositories lists those that the caller may connect, or the branches of one of them.
+	ListRepositories(context.Context, *ListRepositoriesRequest) (*Documents, error)
 	PutGitHost(context.Context, *GitHostRequest) (*Document, error)
 	RemoveGitHost(context.Context, *GitHostRequest) (*Empty, error)
 	ListGit(context.Context, *AppRequest) (*Documents, error)
@@ -2867,6 +3016,8 @@ type ControlServer interface {
 	LogInJob(context.Context, *LogInJobRequest) (*LoginReply, error)
 	// The console. A pass has the rights of the token that it was made for, for some hours.
 	GetCaller(context.Context, *GetCallerRequest) (*Document, error)
+	// Invite makes a token whose secret nobody knows, and a link. SignIn gives the secret to whoever has the link.
+	Invite(context.Context, *CreateTokenRequest) (*PassReply, error)
 	// OpenConsole makes a link: a secret for SignIn that works once, for some minutes.
 	OpenConsole(context.Context, *OpenConsoleRequest) (*PassReply, error)
 	// SignIn exchanges the link that the caller has as its token for a pass.
@@ -2929,6 +3080,33 @@ func (UnimplementedControlServer) GetNetwork(context.Context, *AppRequest) (*Doc
 }
 func (UnimplementedControlServer) CloseNetwork(context.Context, *CloseNetworkRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseNetwork not implemented")
+}
+func (UnimplementedControlServer) StopApp(context.Context, *AppRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method StopApp not implemented")
+}
+func (UnimplementedControlServer) StartApp(context.Context, *AppRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method StartApp not implemented")
+}
+func (UnimplementedControlServer) RenameApp(context.Context, *RenameAppRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method RenameApp not implemented")
+}
+func (UnimplementedControlServer) GetManifest(context.Context, *AppRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetManifest not implemented")
+}
+func (UnimplementedControlServer) ChangeManifest(context.Context, *ChangeManifestRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangeManifest not implemented")
+}
+func (UnimplementedControlServer) ListSharedVariables(context.Context, *SharedVariableRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListSharedVariables not implemented")
+}
+func (UnimplementedControlServer) PutSharedVariable(context.Context, *SharedVariableRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutSharedVariable not implemented")
+}
+func (UnimplementedControlServer) RemoveSharedVariable(context.Context, *SharedVariableRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveSharedVariable not implemented")
+}
+func (UnimplementedControlServer) SetRackDomain(context.Context, *RackDomainRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetRackDomain not implemented")
 }
 func (UnimplementedControlServer) PauseApp(context.Context, *PauseAppRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method PauseApp not implemented")
@@ -3199,6 +3377,9 @@ func (UnimplementedControlServer) RemoveAWS(context.Context, *RemoveAWSRequest) 
 }
 func (UnimplementedControlServer) ListGitHosts(context.Context, *GetRackRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListGitHosts not implemented")
+}
+func (UnimplementedControlServer) ListRepositories(context.Context, *ListRepositoriesRequest) (*Documents, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListRepositories not implemented")
 }
 func (UnimplementedControlServer) PutGitHost(context.Context, *GitHostRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutGitHost not implemented")
@@ -3481,6 +3662,9 @@ func (UnimplementedControlServer) LogInJob(context.Context, *LogInJobRequest) (*
 }
 func (UnimplementedControlServer) GetCaller(context.Context, *GetCallerRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetCaller not implemented")
+}
+func (UnimplementedControlServer) Invite(context.Context, *CreateTokenRequest) (*PassReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Invite not implemented")
 }
 func (UnimplementedControlServer) OpenConsole(context.Context, *OpenConsoleRequest) (*PassReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method OpenConsole not implemented")
@@ -3789,6 +3973,168 @@ func _Control_CloseNetwork_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).CloseNetwork(ctx, req.(*CloseNetworkRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_StopApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).StopApp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_StopApp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).StopApp(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_StartApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).StartApp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_StartApp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).StartApp(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RenameApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenameAppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RenameApp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RenameApp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RenameApp(ctx, req.(*RenameAppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetManifest_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetManifest(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetManifest_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetManifest(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ChangeManifest_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangeManifestRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ChangeManifest(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ChangeManifest_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ChangeManifest(ctx, req.(*ChangeManifestRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListSharedVariables_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SharedVariableRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListSharedVariables(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListSharedVariables_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListSharedVariables(ctx, req.(*SharedVariableRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PutSharedVariable_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SharedVariableRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PutSharedVariable(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PutSharedVariable_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PutSharedVariable(ctx, req.(*SharedVariableRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_RemoveSharedVariable_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SharedVariableRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).RemoveSharedVariable(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_RemoveSharedVariable_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).RemoveSharedVariable(ctx, req.(*SharedVariableRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_SetRackDomain_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RackDomainRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).SetRackDomain(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_SetRackDomain_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).SetRackDomain(ctx, req.(*RackDomainRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -5359,6 +5705,24 @@ func _Control_ListGitHosts_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).ListGitHosts(ctx, req.(*GetRackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListRepositories_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRepositoriesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListRepositories(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListRepositories_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListRepositories(ctx, req.(*ListRepositoriesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -7026,6 +7390,24 @@ func _Control_GetCaller_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_Invite_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CreateTokenRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).Invite(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_Invite_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).Invite(ctx, req.(*CreateTokenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_OpenConsole_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(OpenConsoleRequest)
 	if err := dec(in); err != nil {
@@ -7146,6 +7528,42 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseNetwork",
 			Handler:    _Control_CloseNetwork_Handler,
+		},
+		{
+			MethodName: "StopApp",
+			Handler:    _Control_StopApp_Handler,
+		},
+		{
+			MethodName: "StartApp",
+			Handler:    _Control_StartApp_Handler,
+		},
+		{
+			MethodName: "RenameApp",
+			Handler:    _Control_RenameApp_Handler,
+		},
+		{
+			MethodName: "GetManifest",
+			Handler:    _Control_GetManifest_Handler,
+		},
+		{
+			MethodName: "ChangeManifest",
+			Handler:    _Control_ChangeManifest_Handler,
+		},
+		{
+			MethodName: "ListSharedVariables",
+			Handler:    _Control_ListSharedVariables_Handler,
+		},
+		{
+			MethodName: "PutSharedVariable",
+			Handler:    _Control_PutSharedVariable_Handler,
+		},
+		{
+			MethodName: "RemoveSharedVariable",
+			Handler:    _Control_RemoveSharedVariable_Handler,
+		},
+		{
+			MethodName: "SetRackDomain",
+			Handler:    _Control_SetRackDomain_Handler,
 		},
 		{
 			MethodName: "PauseApp",
@@ -7482,6 +7900,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListGitHosts",
 			Handler:    _Control_ListGitHosts_Handler,
+		},
+		{
+			MethodName: "ListRepositories",
+			Handler:    _Control_ListRepositories_Handler,
 		},
 		{
 			MethodName: "PutGitHost",
@@ -7846,6 +8268,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetCaller",
 			Handler:    _Control_GetCaller_Handler,
+		},
+		{
+			MethodName: "Invite",
+			Handler:    _Control_Invite_Handler,
 		},
 		{
 			MethodName: "OpenConsole",
