@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -25,6 +26,24 @@ func (m *Manifest) Lost() (notes []string) {
 	}
 	return notes
 }
+
+// CheckSlips returns a *Problems if keys or types are slips of the pen, such as "intenal". Load only warns of them,
+// so that the releases which have one go on. A new build is refused.
+func (m *Manifest) CheckSlips() error {
+	slips := &Problems{}
+	for _, w := range m.Warnings {
+		if w.slip {
+			slips.List = append(slips.List, Problem(w))
+		}
+	}
+	if len(slips.List) == 0 {
+		return nil
+	}
+	return slips
+}
+
+// Unused returns the names of the variables that no service receives, and that the manifest does not use.
+func (m *Manifest) Unused() []string { return slices.Clone(m.unused) }
 
 // Effect describes the effect of an attribute in NotActing, to follow its path in a sentence.
 func (m *Manifest) Effect(path string) string {

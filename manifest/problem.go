@@ -20,14 +20,14 @@ type Problem struct {
 	// Hint says how to correct it, unless the message does.
 	Hint string `json:"hint,omitempty"`
 
-	lost bool // see tree.Finding
+	lost, slip bool // see tree.Finding
 }
 
 // Warning is about something that is valid, but may not do what its author expects.
 type Warning Problem
 
 func problemOf(f tree.Finding) Problem {
-	return Problem{Line: f.Line, Path: f.Path, Message: f.Message, Hint: f.Advice, lost: f.Lost}
+	return Problem{Line: f.Line, Path: f.Path, Message: f.Message, Hint: f.Advice, lost: f.Lost, slip: f.Slip}
 }
 
 // String returns the message with its line and hint.

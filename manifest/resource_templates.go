@@ -200,7 +200,7 @@ func (l *loader) option(r *Resource, name string, otherwise int64) int64 {
 	if text == "" {
 		return otherwise
 	}
-	n, err := strconv.ParseInt(text, 10, 32)
+	n, err := strconv.ParseInt(withoutUnit(name, text), 10, 32)
 	if err != nil || n <= 0 {
 		units := map[string]string{"cpu": "thousandths of a core", "mem": "MB", "limit": "MB", "storage": "GB"}
 		l.Problem(r.node.Get("options", name), "resource %s: %s must be a whole number of %s",
@@ -208,6 +208,21 @@ func (l *loader) option(r *Resource, name string, otherwise int64) int64 {
 		return otherwise
 	}
 	return n
+}
+
+// withoutUnit turns the value of an option, such as 1GB or 0.5, into a number of the unit that the option has.
+func withoutUnit(option, text string) string {
+	unit := api.MiB
+	if option == "storage" {
+		unit = api.GiB
+	}
+	if cpu, err := api.ParseCPU(text); option == "cpu" && err == nil {
+		return strconv.FormatInt(int64(cpu), 10)
+	}
+	if size, err := api.ParseSize(text, 0); option != "cpu" && err == nil && size%unit == 0 {
+		return strconv.FormatInt(int64(size/unit), 10)
+	}
+	return text
 }
 
 // checkOptions reports the options that have no effect.

@@ -95,7 +95,8 @@ func (l *loader) resource(f tree.Field, m *Manifest) Resource {
 		if found != "" && !at.Vars && len(r.Type) <= api.NameMax {
 			meant = fmt.Sprintf("did you mean %q?", found)
 		}
-		l.Warn(at, "resource %s has the unknown type %s; %s", tree.Short(f.Name), tree.Quote(tree.Source(at)), meant)
+		w := l.Warn(at, "resource %s has the unknown type %s; %s", tree.Short(f.Name), tree.Quote(tree.Source(at)), meant)
+		w.Slip = api.Slip(r.Type, resourceTypes) != ""
 	}
 	r.URL = l.env[envPrefix(f.Name)+"_URL"]
 	l.manage(&r)

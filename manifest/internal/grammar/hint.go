@@ -1,6 +1,7 @@
 package grammar
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,16 +32,17 @@ func (c *checker) unknownKey(n *tree.Node, f tree.Field, known Keys) {
 			parents = append(parents, name)
 		}
 	}
-	advice := ""
+	advice, slip := "", api.Slip(f.Name, slices.Sorted(maps.Keys(known)))
 	switch hint := foreign(n, f); {
 	case hint != "":
 		advice = "; " + hint
 	case len(parents) > 0:
-		advice = "; it belongs under " + strings.Join(parents, " or ")
-	case near != "":
-		advice = fmt.Sprintf("; did you mean %q?", near)
+		advice, slip = "; it belongs under "+strings.Join(parents, " or "), ""
+	case near != "" || slip != "":
+		advice = fmt.Sprintf("; did you mean %q?", cmp.Or(slip, near))
 	}
-	c.Warn(f.Value, "%s is ignored%s", where, advice).Lost = true
+	found := c.Warn(f.Value, "%s is ignored%s", where, advice)
+	found.Lost, found.Slip = true, slip != "" && !known[slip].Inactive
 }
 
 // foreign returns what to write instead of a key of another tool, or "".

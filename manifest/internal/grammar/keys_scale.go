@@ -22,7 +22,7 @@ const (
 // scaleKeys define how many copies run and what each requests.
 func scaleKeys() Keys {
 	count := whole(0, countMax)
-	cpu, memory := amount(" of thousandths of a core", 0, cpuMax), amount(" of MB", 0, memoryMax) // 0 means not set
+	cpu, memory := thousandths(0, cpuMax), megabytes(0, memoryMax) // 0 means not set
 	return Keys{
 		"count":  counts().or(tableOf(Keys{"min": count, "max": count})),
 		"min":    count.v3(),

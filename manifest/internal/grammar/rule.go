@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"slipway/api"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -35,6 +36,7 @@ type Rule struct {
 	Free     bool      // accepts any value
 	Ignored  tree.Kind // a kind to ignore with a warning, as the other dialect does
 	blank    bool      // 0 means not set, as in Convox
+	words    []string  // all that a scalar can be, if they are few
 	mask     bool      // the text itself is a secret and never shown
 	// legacy is the name in Convox's message "unknown type for %s: %s". Attributes with such a name distinguish text
 	// from numbers and booleans.
@@ -97,8 +99,34 @@ func seconds(low, high int) Rule {
 	r := amount(" of seconds", low, high)
 	number := r.Scalar
 	r.Scalar = func(n *tree.Node) string {
-		if d, err := time.ParseDuration(n.Text); err == nil && d%time.Second == 0 {
+		if d, err := api.ParseDuration(n.Text); err == nil && d%time.Second == 0 {
 			n.Text = strconv.Itoa(int(d / time.Second))
+		}
+		return number(n)
+	}
+	return r
+}
+
+// megabytes also accepts a unit, as in 1GB or 512Mi.
+func megabytes(low, high int) Rule {
+	r := amount(" of MB", low, high)
+	number := r.Scalar
+	r.Scalar = func(n *tree.Node) string {
+		if size, err := api.ParseSize(n.Text, 0); err == nil && size%api.MiB == 0 {
+			n.Text = strconv.Itoa(int(size / api.MiB))
+		}
+		return number(n)
+	}
+	return r
+}
+
+// thousandths also accepts cores, as in 0.5, and 500m.
+func thousandths(low, high int) Rule {
+	r := amount(" of thousandths of a core", low, high)
+	number := r.Scalar
+	r.Scalar = func(n *tree.Node) string {
+		if cpu, err := api.ParseCPU(n.Text); err == nil && int(cpu) <= high && !percentRule.MatchString(n.Text) {
+			return ""
 		}
 		return number(n)
 	}
@@ -121,7 +149,7 @@ func amount(unit string, low, high int) Rule {
 
 func oneOf(words ...string) Rule {
 	what := strings.Replace("one of "+strings.Join(words, ", "), " ,", ` "",`, 1)
-	return Rule{What: what, text: true, public: true, Scalar: func(n *tree.Node) string {
+	return Rule{What: what, text: true, public: true, words: words, Scalar: func(n *tree.Node) string {
 		if slices.Contains(words, n.Text) {
 			return ""
 		}
@@ -151,7 +179,7 @@ func (r Rule) called(name string) Rule { r.legacy = name; return r }
 func (r Rule) or(o Rule) Rule {
 	r.What += " or " + o.What
 	if o.Scalar != nil {
-		r.Scalar, r.text, r.public = o.Scalar, o.text, o.public
+		r.Scalar, r.text, r.public, r.words = o.Scalar, o.text, o.public, o.words
 	}
 	if o.Items != nil {
 		r.Items = o.Items

@@ -23,17 +23,21 @@ func (l *Loader) scale(spec *api.ServiceSpec, n *tree.Node) {
 	gpu := s.Get("gpu")
 	gpus := gpu.Get("count").Number(gpu.Number(0))
 	// The default request is the limit, if there is one. A service with a GPU requests no CPU or memory by default.
-	cpu, memory := cmp.Or(s.Get("limit", "cpu").Number(0), d.cpu), cmp.Or(s.Get("limit", "memory").Number(0), 512)
+	limit := cpuOf(s.Get("limit", "cpu"), d.core)
+	cpu, memory := cmp.Or(limit, milli(d.cpu, d.core)), cmp.Or(s.Get("limit", "memory").Number(0), 512)
 	if gpus > 0 {
 		cpu, memory = 0, 0
+	}
+	if own := s.Get("cpu"); own.Number(0) > 0 || cpuOf(own, d.core) > 0 {
+		cpu = cpuOf(own, d.core)
 	}
 	spec.Scale = api.Scale{
 		Count: low, Min: low, Max: high,
 		Ask: api.Amount{
-			CPU:    milli(cmp.Or(s.Get("cpu").Number(0), cpu), d.core),
+			CPU:    cpu,
 			Memory: megabytes(cmp.Or(s.Get("memory").Number(0), memory)),
 		},
-		CPULimit:    milli(s.Get("limit", "cpu").Number(0), d.core),
+		CPULimit:    limit,
 		MemoryLimit: megabytes(s.Get("limit", "memory").Number(0)),
 	}
 	if gpus > 0 {
@@ -205,6 +209,15 @@ func (l *Loader) scalesFromZero(s *tree.Node) bool {
 		wakes = wakes || !slices.Contains([]string{"cpu", "memory", "cron"}, strings.ToLower(item.Get("type").String("")))
 	}
 	return wakes
+}
+
+// cpuOf reads an amount of CPU; 0 if there is none. A whole number counts the parts of a core that the dialect has.
+func cpuOf(n *tree.Node, core int) api.MilliCPU {
+	if parts := n.Number(-1); parts >= 0 {
+		return milli(parts, core)
+	}
+	cpu, _ := api.ParseCPU(n.String("")) // the grammar reports errors
+	return cpu
 }
 
 // milli converts cpu in parts of a core to thousandths.

@@ -30,6 +30,8 @@ type Finding struct {
 	Path, Message, Advice string
 	// Lost means that a part of the manifest has no effect, which deployments say too.
 	Lost bool
+	// Slip means that it is about a slip of the pen, for which new builds are refused.
+	Slip bool
 }
 
 // Hint says what to do about it.
