@@ -17,6 +17,9 @@ type DeleteApp struct{ App api.AppName }
 func (CreateApp) Type() string { return "create_app" }
 func (DeleteApp) Type() string { return "delete_app" }
 
+// appCommand is a command about an app that knows its own effect.
+type appCommand interface{ changeApp(c *change) *api.Error }
+
 // App returns an app.
 func (v *View) App(name api.AppName) (*api.App, bool) { return v.apps.Get(string(name)) }
 

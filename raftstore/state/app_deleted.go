@@ -181,6 +181,9 @@ func (c *change) volumeDirFor(app api.AppName) string {
 	for range c.DeletedAppsNamed(app) {
 		return own
 	}
+	if c.keptByRenamed(string(app)) {
+		return own
+	}
 	for p := range c.ProcessesOf(api.ServiceKey{}) {
 		if p.Run != nil && strings.HasPrefix(p.Run.Purge, string(app)+"/") {
 			return own
@@ -275,7 +278,7 @@ func (c *change) undeleteApp(cmd UndeleteApp) *api.Error {
 	}
 	c.eraseDeletedApp(d.ID)
 	a := d.App
-	a.Deleting, a.Deployment = false, ""
+	a.Deleting, a.Deployment, a.Rename = false, "", nil
 	if c.wasSucceeded(d) {
 		a.Returned = c.at
 	}

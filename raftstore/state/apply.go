@@ -123,6 +123,14 @@ func (c *change) apply(cmd Command) *api.Error {
 		return c.closeNetwork(cmd)
 	case appMark:
 		return c.markApp(cmd)
+	case appCommand:
+		return cmd.changeApp(c)
+	case sharedCommand:
+		return cmd.changeShared(c)
+	case SetDomain:
+		return c.setDomain(cmd)
+	case ForgetDomain:
+		return c.forgetDomain(cmd)
 	case PauseApp:
 		return c.pauseApp(cmd)
 	case ResumeApp:
@@ -221,7 +229,7 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 	case RefuseTwin:
 		return c.refuseTwin(cmd)
 	case PutToken:
-		return c.putToken(cmd.Token)
+		return c.putInvitedToken(cmd)
 	case teamCommand:
 		return cmd.changeTeam(c)
 	case DeleteToken:

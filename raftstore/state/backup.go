@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -23,10 +24,13 @@ type DropBackup struct {
 func (PutBackup) Type() string  { return "put_backup" }
 func (DropBackup) Type() string { return "drop_backup" }
 
-// BackupName is the name of a backup in a bucket, below the ID of the rack.
+// BackupName is the key of a backup.
 func BackupName(b *api.Backup) string {
 	return fmt.Sprintf("%s/%s", b.Service(), b.ID)
 }
+
+// BackupFile is the name of a backup in a bucket, below the ID of the rack.
+func BackupFile(b *api.Backup) string { return cmp.Or(b.File, BackupName(b)) }
 
 // Backups returns the backups of a resource, which is given by its service, or of all resources of an app, newest
 // first.
@@ -43,7 +47,7 @@ func (v *View) Backups(app api.AppName, service api.ServiceName) []*api.Backup {
 // AllBackups iterates over the backups of all apps that exist.
 func (v *View) AllBackups() iter.Seq[*api.Backup] { return v.backups.Values("") }
 
-// Backup returns a backup by its name in a bucket.
+// Backup returns a backup by its BackupName.
 func (v *View) Backup(name string) (*api.Backup, bool) { return v.backups.Get(name) }
 
 // BackupsOpen iterates over the backups that are being made or tried again.

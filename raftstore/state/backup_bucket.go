@@ -156,7 +156,7 @@ func (c *change) storeBackupOfDeleted(cmd StoreBackup) bool {
 // leaveInBucket records that a bucket still has a backup that the rack deletes.
 func (c *change) leaveInBucket(b *api.Backup) {
 	if b.Elsewhere != "" {
-		c.saveLeftover(Leftover{Store: b.Elsewhere, Name: BackupName(b)})
+		c.saveLeftover(Leftover{Store: b.Elsewhere, Name: BackupFile(b)})
 	}
 }
 

@@ -7,8 +7,11 @@ import (
 	"slipway/raftstore/state/table"
 )
 
-// CreateBuild stores a build in status created.
-type CreateBuild struct{ Build api.Build }
+// CreateBuild stores a build in status created. With Held, the rack holds the manifest of the build from now on.
+type CreateBuild struct {
+	Build api.Build
+	Held  *api.Held `json:",omitempty" since:"13"`
+}
 
 // StartBuild records that a build runs, and in which process.
 type StartBuild struct {
@@ -89,6 +92,13 @@ func (c *change) createBuild(cmd CreateBuild) *api.Error {
 	if err := OnlyPromoted(&a); err != nil && b.Options.Promote && b.Options.Moves == "" {
 		return err
 	}
+	if b.Held = cmd.Held != nil; b.Held {
+		held := *cmd.Held
+		held.Manifest = b.Manifest
+		if err := c.holdManifest(a, held); err != nil {
+			return err
+		}
+	}
 	b.Status, b.Created = api.BuildCreated, c.at
 	if b.Imported() {
 		b.Started = c.at
@@ -149,6 +159,9 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 			return err
 		}
 		b.Deployment = cmd.Deployment.ID
+	}
+	if b.Held && b.Status == api.BuildFailed {
+		c.dropManifest(b.App, b.Manifest)
 	}
 	c.saveBuild(b)
 	c.event("build."+string(b.Status), b.App, string(b.ID), b.Failure)

@@ -32,7 +32,7 @@ const consoleTimeout = 10 * time.Minute
 // ConsoleRoute returns the route that leads to the servers, if the console is published.
 func (v *View) ConsoleRoute() (api.Route, bool) {
 	r := api.Route{Key: ConsoleKey, Hosts: []string{v.rack.ConsoleHost()}, Scheme: api.SchemeHTTPS, Redirect: true,
-		Timeout: consoleTimeout}
+		Timeout: consoleTimeout, Redirects: v.rack.Redirects(v.rack.Console)}
 	for s := range v.Servers() {
 		if at, err := netip.ParseAddrPort(s.Registry); err == nil && !at.Addr().IsUnspecified() { // routers look up no names
 			r.Targets = append(r.Targets, api.Target{Process: api.ProcessID("server-" + s.ID), Addr: s.Registry})

@@ -98,6 +98,9 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	d.BackingUp = c.Format() >= formatWayBack && !cmd.AtOnce && len(c.VolumesAtRisk(&d)) > 0
 	d.Waiting = !cmd.AtOnce && c.HeldDeployment(&d) != nil
 	a.Deployment = d.ID
+	if a.Rename != nil && a.Rename.To == a.Name { // only its start was left
+		a.Rename = nil
+	}
 	c.saveApp(a)
 	c.saveDeployment(d)
 	for i := range r.Services {
@@ -134,7 +137,7 @@ func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeploymen
 	if _, ok := c.Deployment(cmd.Deployment.ID); ok {
 		return api.Errorf(api.CodeConflict, "deployment %s exists already", cmd.Deployment.ID)
 	}
-	if err := cmp.Or(c.checkCloning(a.Name), c.checkGates(a, r)); err != nil {
+	if err := cmp.Or(c.checkCloning(a.Name), checkRenaming(a, r), c.checkGates(a, r)); err != nil {
 		return err
 	}
 	if err := c.CheckHosts(a.Name, r.Services); err != nil {
@@ -206,7 +209,11 @@ func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
 		c.settleTimers(a.Name, a.Release, d.Release)
 		c.noteActive(&a, a.Release)
 		a.Release = d.Release
+		c.settleManifest(&a)
 		c.saveApp(a)
+	}
+	if r, ok := c.Release(d.Release); ok && (d.Status == api.DeployFailed || d.Status == api.DeployCancelled) {
+		c.dropManifest(d.App, r.Manifest)
 	}
 	if d.Status.Ended() {
 		c.settleHosts(c.hostsIn(d.Release, d.Previous), d.App)

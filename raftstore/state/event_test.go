@@ -43,7 +43,7 @@ var byMachines = []Command{
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes
 	BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{}, // see volume_upgrade_test.go
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
-	PutAuthorities{}, PutImportPassword{},
+	PutAuthorities{}, PutImportPassword{}, NoteShared{}, EndRename{},
 }
 
 // byUsers are all the others, each so that it changes something after those before it.
@@ -114,6 +114,12 @@ func byUsers() []Command {
 		RemoveLoginProvider{},
 		RemoveServer{ID: "s1"},
 		RaiseFormat{To: FormatFirst + 1},
+		CreateApp{App: api.App{Name: "draft"}},
+		HoldChanges{App: "draft", Changes: []api.ManifestChange{{Kind: api.SetPort, Port: 80}}},
+		BeginRename{App: "draft", Rename: api.Rename{To: "wiki"}},
+		RenameApp{App: "draft"},
+		PutShared{SharedKey: SharedKey{Reference: "@shared:KEY"}, Sealed: []byte("s")},
+		RemoveShared{SharedKey: SharedKey{Reference: "@shared:KEY"}},
 		CreateApp{App: api.App{Name: "blog"}},
 		MoveHost{Host: "shop.example.test", App: "blog"},
 		AddDomains{Key: key, Hosts: []string{"a.test"}},
@@ -154,6 +160,8 @@ func byUsers() []Command {
 		RemoveChannel{Channel: api.ChannelKey{Name: "chat"}},
 		SetSilence{Silence: api.Silence{Until: time.Unix(1e9, 0)}},
 		ConfigureRack{Rack: Rack{Name: "test", Domain: "rack.test", HTTPSPort: 443, Network: "10.192.0.0/16"}},
+		SetDomain{Domain: "new.test"},
+		ForgetDomain{Domain: "rack.test"},
 		SetEncryption{On: true},
 		PutServer{Server: api.Server{ID: "s9", Raft: "s9:1", Registry: "192.0.2.9:7421", Formats: Formats()}},
 		PublishConsole{Name: "console"},

@@ -50,6 +50,7 @@ const (
 	FormatProjects     = 13 // a build records where its source is in git
 	FormatForgotten    = 13 // a revert can go to a standby that was the primary, which the servers had forgotten
 	formatWayBack      = 13 // a deployment backs up volumes before another image gets them
+	FormatHeld         = 13 // held manifests, shared values, stopped and renamed apps, invitations, former domains
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 
@@ -100,6 +101,8 @@ func Later() map[uint32][]Command {
 		FormatOperations: {
 			BeginOwnedRestore{}, RetryRestore{}, UseRestore{}, ClaimData{}, SettleData{}, CancelOperation{},
 			BeginClone{}, MoveClone{}, EndClone{}, DropClone{},
+			HoldChanges{}, BeginRename{}, RenameApp{}, EndRename{}, PutShared{}, NoteShared{}, RemoveShared{},
+			SetDomain{}, ForgetDomain{},
 		},
 	}
 	maps.Copy(later, upcoming())

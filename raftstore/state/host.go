@@ -55,14 +55,15 @@ func (v *View) ServesHost(app api.AppName, host string) bool {
 	return v.format < FormatHosts || v.Host(host).App == app && host != v.rack.ConsoleHost()
 }
 
-// AddressOf returns the app that has a host as one of its addresses under the rack's domain.
+// AddressOf returns the app that has a host as one of its addresses under the rack's domain, or under a former one.
 func (v *View) AddressOf(host string) (*api.App, bool) {
-	below, ok := strings.CutSuffix(host, "."+v.rack.Domain)
-	if !ok || v.rack.Domain == "" {
-		return nil, false
+	for _, domain := range v.rack.Domains() {
+		if below, ok := strings.CutSuffix(host, "."+domain); ok && domain != "" {
+			a, ok := v.App(api.AppName(below[strings.LastIndexByte(below, '.')+1:]))
+			return a, ok && !a.Deleting
+		}
 	}
-	a, ok := v.App(api.AppName(below[strings.LastIndexByte(below, '.')+1:]))
-	return a, ok && !a.Deleting
+	return nil, false
 }
 
 // Asks reports whether an app wants a name, and whether its active release does: then it can serve the name at once.

@@ -32,6 +32,8 @@ type (
 	OpenPass struct {
 		Pass Pass
 		Link string `json:",omitempty"`
+		// Hash is that of the first secret of the token, if the link is its invitation.
+		Hash []byte `json:",omitempty" since:"13"`
 	}
 	// EndPass removes a pass.
 	EndPass struct{ ID string }
@@ -52,6 +54,7 @@ type passChange struct {
 	Token   string // ID of the token that it is about
 	Drop    []string
 	Put     *Pass
+	Hash    []byte // that the token gets
 	Event   string
 	Message string
 }
@@ -59,7 +62,7 @@ type passChange struct {
 // Apply adds a pass, and drops those that have expired.
 func (o OpenPass) Apply(now time.Time, all []*Pass) (passChange, *api.Error) {
 	p, used := o.Pass, o.Link == ""
-	c := passChange{Token: p.Token, Put: &p, Event: "token.signed-in",
+	c := passChange{Token: p.Token, Put: &p, Hash: o.Hash, Event: "token.signed-in",
 		Message: "until " + p.Expires.UTC().Format(time.RFC3339)}
 	if p.Link {
 		c.Event = "token.link"
@@ -124,6 +127,11 @@ func (c *change) changePasses(cmd passCommand) *api.Error {
 	}
 	if next.Put != nil {
 		c.savePass(*next.Put)
+	}
+	if accepted := *t; next.Hash != nil {
+		accepted.Hash, accepted.Invited = next.Hash, time.Time{}
+		c.saveToken(accepted)
+		next.Event = "token.accepted"
 	}
 	c.event(next.Event, "", t.Name, next.Message)
 	return nil

@@ -26,6 +26,10 @@ type Rack struct {
 	Closed bool `json:",omitzero" since:"12"`
 	// Encryption is how nodes send the packets of processes. ConfigureRack keeps it.
 	Encryption api.EncryptionPhase `json:",omitzero" since:"12"`
+	// Former are the domains that the rack had before, the last one first.
+	Former api.Texts `json:",omitzero" since:"13"`
+	// DomainSet means that an admin has set Domain. The flags of the servers no longer change it then.
+	DomainSet bool `json:",omitzero" since:"13"`
 }
 
 // ConfigureRack stores the rack's own settings.
@@ -46,6 +50,13 @@ func (c *change) configureRack(cmd ConfigureRack) *api.Error {
 	cmd.Rack.Console, cmd.Rack.FormerConsole = c.rack.Console, c.rack.FormerConsole // only PublishConsole changes it
 	cmd.Rack.Closed = c.rack.Closed
 	cmd.Rack.Encryption = c.rack.Encryption
+	cmd.Rack.Former, cmd.Rack.DomainSet = c.rack.Former, c.rack.DomainSet
+	if c.rack.DomainSet {
+		cmd.Rack.Domain = c.rack.Domain
+	} else if c.format >= FormatHeld && cmd.Rack.Domain != c.rack.Domain {
+		former := c.rack.without(cmd.Rack.Domain)
+		cmd.Rack.Former = api.TextsOf(former[:min(len(former), formerDomainsMax)])
+	}
 	c.saveRack(cmd.Rack)
 	c.changeConsoleRoute()
 	c.event(what, "", c.Rack().Name, "")

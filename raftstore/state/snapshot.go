@@ -113,6 +113,7 @@ func (c *change) stored() []stored {
 		plain(c, "leftover", &c.leftovers),
 		indexed("volume", c.volumes, c.saveVolume),
 		plain(c, "clone", &c.clones),
+		plain(c, "shared", &c.shared),
 		events(c, "audit", &c.audit),
 		events(c, "history", &c.history),
 	}

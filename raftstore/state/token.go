@@ -30,13 +30,18 @@ type Token struct {
 	Rules  []string    `json:",omitempty" since:"12"`
 	// Narrowed changes when the token loses rights. Streams that were opened before must end.
 	Narrowed int `json:",omitempty" since:"12"`
+	// Invited is set while nobody knows its secret. Until that time, a link gives it one: see OpenPass.
+	Invited time.Time `json:",omitzero" since:"13"`
 }
 
 // Limited reports whether the token is for some apps or teams only. Apps alone does not tell.
 func (t *Token) Limited() bool { return len(t.Apps)+len(t.Teams) > 0 }
 
-// PutToken stores or replaces an access token (only its hash).
-type PutToken struct{ Token Token }
+// PutToken stores or replaces an access token (only its hash). Invitation is the ID of its link, if it is Invited.
+type PutToken struct {
+	Token      Token
+	Invitation string `json:",omitempty" since:"13"`
+}
 
 // DeleteToken revokes a token.
 type DeleteToken struct{ ID string }
@@ -73,6 +78,21 @@ func (c *change) saveToken(t Token) {
 func (c *change) eraseToken(t *Token) {
 	drop(c, &c.tokens, t.ID)
 	drop(c, &c.tokenByHash, string(t.Hash))
+}
+
+// putInvitedToken stores a token, with its invitation if it has one. That replaces an invitation of the same name.
+func (c *change) putInvitedToken(cmd PutToken) *api.Error {
+	t := cmd.Token
+	if cmd.Invitation == "" {
+		return c.putToken(t)
+	}
+	for _, old := range slices.Collect(c.Tokens()) {
+		if old.Name == t.Name && !old.Invited.IsZero() {
+			c.eraseToken(old)
+		}
+	}
+	c.savePass(Pass{ID: cmd.Invitation, Token: t.ID, Link: true, Created: c.at, Expires: t.Invited})
+	return c.putToken(t)
 }
 
 // putToken stores a token. Names of user tokens are unique, because the audit log uses them.
@@ -125,7 +145,7 @@ func (c *change) deleteToken(id string) *api.Error {
 // permanentAdmin reports whether a token always gives full access: it has the role admin, does not expire and is
 // not limited to some apps.
 func permanentAdmin(t *Token) bool {
-	return t.Role == api.RoleAdmin && t.Expires.IsZero() && !t.Limited()
+	return t.Role == api.RoleAdmin && t.Expires.IsZero() && !t.Limited() && t.Invited.IsZero()
 }
 
 // lastPermanentAdmin reports whether no other token than t is a permanent admin.
@@ -157,6 +177,9 @@ func tokenSummary(t *Token) string {
 	}
 	if len(t.Teams) > 0 {
 		text += ", teams " + joined(t.Teams, ", ")
+	}
+	if !t.Invited.IsZero() {
+		text += ", invited"
 	}
 	if !t.Expires.IsZero() {
 		text += ", expires " + t.Expires.UTC().Format(time.RFC3339)

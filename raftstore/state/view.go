@@ -74,6 +74,7 @@ type View struct {
 	recovery     table.Table[*Recovery]         // one or none
 	leftovers    table.Table[*Leftover]         // keyed as backups
 	volumes      table.Table[*api.VolumeRecord] // by app/service/id
+	shared       table.Table[*Shared]           // by team/reference
 	clones       table.Table[*Clone]            // by ID
 	audit        table.Table[*api.Event]        // of users; keyed by number, as history
 	history      table.Table[*api.Event]

@@ -77,6 +77,9 @@ func ByID(records iter.Seq[*api.VolumeRecord]) map[api.VolumeID]*api.VolumeRecor
 	return all
 }
 
+// SameApp reports whether two versions of a record have the same app, which they do not after a rename.
+func SameApp(a, b *api.VolumeRecord) bool { return a.App == b.App }
+
 // saveVolume stores a record.
 func (c *change) saveVolume(r api.VolumeRecord) {
 	key := volumeKey(&r)

@@ -1,0 +1,63 @@
+package state
+
+import (
+	"slices"
+
+	"slipway/api"
+)
+
+// SharedTurn says how far new shared values have come on their way to the apps. They reach one app after the other, so
+// that a wrong value harms one at most.
+type SharedTurn struct {
+	// Next is the app to deploy now; nil for none.
+	Next *api.App
+	// Failed is, for each value that goes no further, the app that could not be deployed with it.
+	Failed map[SharedKey]*api.App
+}
+
+// SharedTurn returns whose turn it is. Apps with gates get none: a person deploys them. A stopped app gets the values
+// when it starts.
+func (v *View) SharedTurn() (turn SharedTurn) {
+	if v.shared.Len() == 0 {
+		return turn
+	}
+	turn.Failed = map[SharedKey]*api.App{}
+	var due []*api.App
+	busy := map[SharedKey]bool{}
+	for a := range v.Apps() {
+		newer := v.AwaitedShared(a)
+		d, ok := v.Deployment(a.Deployment)
+		if len(newer) == 0 || !ok {
+			continue
+		}
+		lacking := v.NewerShared(a, d.Release)
+		for _, s := range newer {
+			r, _ := v.Release(d.Release)
+			switch tried := r != nil && r.Shared[s.Reference] != 0 && !slices.Contains(lacking, s); {
+			case tried && !d.Status.Ended():
+				busy[s.SharedKey] = true
+			case tried, s.RefusedBy == a.Name:
+				turn.Failed[s.SharedKey] = a
+			}
+		}
+		if d.Status.Ended() && a.Pipeline == nil {
+			due = append(due, a)
+		}
+	}
+	waits := func(s *Shared) bool { return busy[s.SharedKey] || turn.Failed[s.SharedKey] != nil }
+	for _, a := range due {
+		if !slices.ContainsFunc(v.AwaitedShared(a), waits) {
+			turn.Next = a
+			break
+		}
+	}
+	return turn
+}
+
+// AwaitedShared returns the shared values of which the processes of an app have another version.
+func (v *View) AwaitedShared(a *api.App) []*Shared {
+	if r, ok := v.Release(a.Release); !ok || r.Stopped || a.Deleting || a.Rename != nil {
+		return nil
+	}
+	return v.NewerShared(a, a.Release)
+}
