@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -52,66 +53,135 @@ func (l *call) releaseNumbers() (map[api.ReleaseID]int, error) {
 	return numbers, err
 }
 
-// showApp shows an app: what runs, how much it does, and what it consists of.
+// Shell returns a copy in which the caller can open a shell; "" if there is none.
+func (s *serviceRow) Shell() api.ProcessID {
+	return lookUp(s.Copies, true, func(c *copyRow) bool { return c.Ready && c.Enter }).ID
+}
+
+// databaseCard is a resource with the services that use it.
+type databaseCard struct {
+	api.ResourceInfo
+	Users []api.ServiceName
+}
+
+// overview is the data of the parts of the first page of an app.
+type overview struct {
+	App   appState
+	Wrong *wrong
+	// Live is the change that runs, and Last the newest one; nil for none.
+	Live, Last *changeRow
+	Recent     []changeRow
+	Services   []serviceRow
+	Databases  []databaseCard
+	Others     []copyRow
+	Loads      *loads
+	// Build is the one that runs, with the end of its log; nil for none.
+	Build   *api.BuildInfo
+	Log     buildLog
+	Timers  []api.TimerInfo
+	Jobs    int
+	Deploys bool
+}
+
+// Told reports whether a trouble tells of the failure of the last change.
+func (o *overview) Told() bool {
+	return slices.ContainsFunc(o.Wrong.All, func(t api.Trouble) bool {
+		return t.Kind == api.TroubleDeployment || t.Kind == api.TroubleBuild || t.Kind == api.TroubleGit
+	})
+}
+
+// Copies counts the processes of the app.
+func (o *overview) Copies() int {
+	n := len(o.Others)
+	for i := range o.Services {
+		n += len(o.Services[i].Copies)
+	}
+	return n
+}
+
+// showApp shows an app: what it consists of, what runs, and how much that does.
 func showApp(l *call) (*page, error) {
-	app, err := l.rack.App(l, l.app())
+	h, err := l.history()
 	if err != nil {
 		return nil, err
 	}
-	numbers, err := l.releaseNumbers()
-	if err != nil {
+	o, rows := &overview{Deploys: l.deploys(), Build: h.building()}, h.rows()
+	var errs [6]error
+	o.Services, o.Others, errs[0] = l.services(h.numbers())
+	o.Databases, errs[1] = l.databaseCards(o.Services)
+	o.Timers, errs[2] = l.rack.Timers(l, l.app())
+	o.Wrong, errs[3] = l.wrong(l.app())
+	o.Jobs, errs[4] = l.countJobs()
+	doing, err := l.operations()
+	if err = firstError(firstError(errs[:]...), err); err != nil {
 		return nil, err
 	}
-	deployments, err := l.rack.Deployments(l, l.app())
-	if err != nil {
-		return nil, err
+	o.App, o.Recent = o.Wrong.states(h.app)[0], rows[:min(len(rows), 5)]
+	if len(rows) > 0 {
+		o.Last = &rows[0]
 	}
-	services, others, err := l.services(numbers)
-	if err != nil {
-		return nil, err
+	if i := slices.IndexFunc(rows, func(r changeRow) bool { return r.State == "live" }); i >= 0 {
+		o.Live = &rows[i]
 	}
-	resources, err := l.rack.Resources(l, l.app())
-	if err != nil {
-		return nil, err
+	if h.app.Release != "" && h.app.Status != "stopped" {
+		o.Loads = l.graphs(h.deployments, h.numbers())
 	}
-	timers, err := l.rack.Timers(l, l.app())
-	if err != nil {
-		return nil, err
+	if o.Build != nil {
+		o.Log = l.logEnd(o.Build.ID)
 	}
-	wrong, err1 := l.wrong(l.app())
-	doing, err2 := l.operations()
-	if err := firstError(err1, err2); err != nil {
-		return nil, err
-	}
-	last := deployments[:min(len(deployments), 6)]
-	return &page{Title: string(app.Name), Tab: "app", Parts: []part{
-		{ID: "app-head", Data: l.appHead(wrong.states(app)[0], numbers, deployments, services)},
-		{ID: "troubles", Data: wrong},
-		{ID: "operations", Data: doing},
-		{ID: "services", Data: map[string]any{"App": app.Name, "Services": services, "Deploys": l.deploys(), "Wrong": wrong}},
-		{ID: "load", Data: l.graphs(deployments, numbers)},
-		{ID: "others", Data: map[string]any{"App": app.Name, "Others": others}},
-		{ID: "recent", Side: true, Data: map[string]any{"App": app.Name, "Deployments": last, "Numbers": numbers}},
-		{ID: "resources", Side: true, Data: map[string]any{"App": app.Name, "Resources": resources, "Wrong": wrong}},
-		{ID: "timers", Side: true, Data: map[string]any{"App": app.Name, "Timers": timers, "Deploys": l.deploys()}},
+	doing.Shown = slices.DeleteFunc(doing.Shown, isChange)
+	return &page{Title: string(l.app()), Tab: "app", Busy: o.Build != nil, Parts: []part{
+		{ID: "app-head", Data: o}, {ID: "building", Data: o}, {ID: "troubles", Data: o.Wrong},
+		{ID: "operations", Data: doing}, {ID: "cards", Data: o}, {ID: "services", Data: o}, {ID: "load", Data: o.Loads},
+		{ID: "recent", Side: true, Data: o}, {ID: "timers", Side: true, Data: o},
 	}}, nil
 }
 
-// appHead returns what the top of the page of an app says.
-func (l *call) appHead(app appState, numbers map[api.ReleaseID]int, deployments []api.Deployment,
-	services []serviceRow) map[string]any {
-	head := map[string]any{"App": app, "Number": numbers[app.Release], "Services": services, "Numbers": numbers,
-		"Deploys": l.deploys()}
-	if len(deployments) > 0 {
-		head["Last"] = deployments[0]
+// isChange reports whether the head of the page tells of an operation.
+func isChange(op api.Operation) bool {
+	return op.Kind == api.OpDeployment && op.WaitsFor == nil
+}
+
+// logEnd returns the last lines of a build that runs. If they take long, the page does without them.
+func (l *call) logEnd(id api.BuildID) buildLog {
+	const lines = 12
+	patience := l.hurry
+	if l.streams() {
+		patience = time.Second
 	}
-	for _, d := range deployments {
-		if d.Release == app.Release && d.Status == api.DeploySucceeded {
-			head["Live"] = d
-			break
+	ctx, cancel := context.WithTimeout(l, patience)
+	defer cancel()
+	log, _ := l.buildLog(ctx, id, lines)
+	return log
+}
+
+func (l *call) databaseCards(services []serviceRow) (cards []databaseCard, err error) {
+	resources, err := l.rack.Resources(l, l.app())
+	for _, r := range resources {
+		card := databaseCard{ResourceInfo: r}
+		for i := range services {
+			if slices.Contains(services[i].Uses, r.Name) {
+				card.Users = append(card.Users, services[i].Name)
+			}
+		}
+		cards = append(cards, card)
+	}
+	return cards, err
+}
+
+// domainsShown limits the domains on the card of a service. The page Domains has all.
+const domainsShown = 3
+
+// addedDomains returns the host names that were added without a release. The page can do without them.
+func (l *call) addedDomains() map[api.ServiceName][]string {
+	all, _ := l.rack.Domains(l, l.app())
+	added := map[api.ServiceName][]string{}
+	for _, d := range all {
+		if d.Added && d.App == l.app() {
+			added[d.Service] = append(added[d.Service], d.Host)
 		}
 	}
-	return head
+	return added
 }
 
 // services returns the services of the app with their copies, and its other processes.
@@ -141,7 +211,9 @@ func (l *call) services(numbers map[api.ReleaseID]int) (services []serviceRow, o
 			others = append(others, row)
 		}
 	}
+	added := l.addedDomains()
 	for _, info := range infos {
+		info.Domains, _ = first(append(info.Domains, added[info.Name]...), domainsShown)
 		rows := copies[info.Name]
 		slices.SortFunc(rows, func(a, b copyRow) int {
 			return cmp.Or(order(a.Ready)-order(b.Ready), a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))

@@ -9,24 +9,6 @@ import (
 	"slipway/api"
 )
 
-// buildsShown limits the list of builds.
-const buildsShown = 100
-
-// showBuilds lists the builds of an app, newest first.
-func showBuilds(l *call) (*page, error) {
-	builds, err := l.rack.Builds(l, l.app())
-	if err != nil {
-		return nil, err
-	}
-	numbers, err := l.releaseNumbers()
-	if err != nil {
-		return nil, err
-	}
-	return &page{Title: "Builds of " + string(l.app()), Tab: "builds", Parts: []part{{ID: "builds", Data: map[string]any{
-		"App": l.app(), "Builds": builds[:min(len(builds), buildsShown)], "Numbers": numbers, "Deploys": l.deploys(),
-	}}}}, nil
-}
-
 // buildLog is the end of the log of a build.
 type buildLog struct {
 	App     api.AppName
@@ -51,15 +33,7 @@ func showBuild(l *call) (*page, error) {
 	if busy {
 		key = l.now.String() // the log grows
 	}
-	log, err := slowly(l, key, func(ctx context.Context) (log buildLog, err error) {
-		err = l.rack.WatchBuild(ctx, l.app(), b.ID, false, func(some []api.LogLine) error {
-			log.Lines = append(log.Lines, some...)
-			cut := max(0, len(log.Lines)-linesMax)
-			log.Lines, log.Left = log.Lines[cut:], log.Left+cut
-			return nil
-		})
-		return log, err
-	})
+	log, err := slowly(l, key, func(ctx context.Context) (buildLog, error) { return l.buildLog(ctx, b.ID, linesMax) })
 	log.App, log.ID, log.Late = l.app(), b.ID, errors.Is(err, errLate)
 	if err != nil && !log.Late { // the node of the build may be gone; the rest of the page is still of use
 		log.Problem = err.Error()
@@ -68,6 +42,17 @@ func showBuild(l *call) (*page, error) {
 		{ID: "build-head", Data: map[string]any{"App": l.app(), "Build": b, "Number": numbers[b.Release]}},
 		{ID: "build-log", Data: log},
 	}}, nil
+}
+
+// buildLog returns the last lines of a build.
+func (l *call) buildLog(ctx context.Context, id api.BuildID, most int) (log buildLog, err error) {
+	err = l.rack.WatchBuild(ctx, l.app(), id, false, func(some []api.LogLine) error {
+		log.Lines = append(log.Lines, some...)
+		cut := max(0, len(log.Lines)-most)
+		log.Lines, log.Left = log.Lines[cut:], log.Left+cut
+		return nil
+	})
+	return log, err
 }
 
 // downloadBuildLog sends the whole log of a build.

@@ -23,6 +23,9 @@ import (
 // Path is where the console is below the root of a server.
 const Path = "/console/"
 
+// SchemaPath is where everybody can get the JSON Schema of the manifest: also at the published console.
+const SchemaPath = Path + "schema.json"
+
 // Config configures a Console.
 type Config struct {
 	// Conn is a connection to the control API. It adds no credentials.
@@ -33,6 +36,8 @@ type Config struct {
 	Read Reader
 	// Uploads is a directory for these sources, which New empties; "" uses that of the system for temporary files.
 	Uploads string
+	// Manual has the pages of the manual, in Markdown; nil for none.
+	Manual fs.FS
 }
 
 // Console is the HTTP handler for everything below Path.
@@ -121,6 +126,7 @@ type call struct {
 	hurry  time.Duration
 	waited time.Duration // for slow answers, which costs no processor
 	upload *upload       // of a form with files
+	manual fs.FS
 }
 
 // seen has what several parts of one version of a page need.
@@ -136,7 +142,7 @@ func (c *Console) begin(r *http.Request) (*call, error) {
 	if err != nil {
 		return nil, api.Errorf(api.CodeDenied, "you are not signed in")
 	}
-	l := &call{Context: r.Context(), r: r, now: c.cfg.Now(), hurry: c.hurry,
+	l := &call{Context: r.Context(), r: r, now: c.cfg.Now(), hurry: c.hurry, manual: c.cfg.Manual,
 		conn: &callerConn{conn: c.cfg.Conn, secret: cookie.Value}}
 	l.rack = client.New(l.conn)
 	l.who, err = l.rack.Caller(l)

@@ -39,7 +39,7 @@ func askRollback(l *call) (*form, error) {
 	f := &form{
 		Title: fmt.Sprintf("Take %s back to v%d", l.app(), r.Number), Label: fmt.Sprintf("Go back to v%d", r.Number),
 		Says:    "Makes a new release with the build and the variables of that one, and deploys it. Data do not go back.",
-		Command: fmt.Sprintf("slipway releases rollback v%d -a %s", r.Number, l.app()), Items: items,
+		Command: fmt.Sprintf("slipway rollback v%d -a %s", r.Number, l.app()), Items: items,
 	}
 	if len(items) > 0 {
 		f.Also = "Only the code"
@@ -110,7 +110,7 @@ func (l *call) cancel(id string) (none api.Deployment, err error) {
 	}
 	if d := u.Deployment; d.Status.Ended() {
 		return none, api.Errorf(api.CodeConflict,
-			"the deployment has ended (%s), so nothing was stopped; to go back, roll back under Releases", d.Status)
+			"the deployment has ended (%s), so nothing was stopped; you can go back under Deployments", d.Status)
 	}
 	return l.rack.CancelDeployment(l, l.app())
 }
@@ -165,10 +165,13 @@ func askScale(l *call) (*form, error) {
 		f.Fields = []field{number("min", "Fewest copies", s.Min), number("max", "Most copies", s.Max)}
 		f.Command = l.command("scale %s --min N --max N --cpu N --memory N", s.Name)
 	}
-	f.Fields = append(f.Fields, number("cpu", "CPU of each, in thousandths of a core", int(s.CPU)),
-		number("memory", "Memory of each, in MiB", int(s.Memory/api.MiB)))
+	f.Fields = append(f.Fields,
+		field{Name: "cpu", Label: "CPU of each", Value: fmt.Sprintf("%g cores", float64(s.CPU)/1000), Required: true,
+			Stored: true, Help: "Such as 0.5, or 2 cores. A whole number alone counts thousandths."},
+		field{Name: "memory", Label: "Memory of each", Value: fmt.Sprintf("%d MiB", s.Memory/api.MiB), Required: true,
+			Stored: true, Help: "Such as 512 MiB, or 2 GiB."})
 	f.do = func() (outcome, error) {
-		change, err := l.scaleChange(f.Fields)
+		change, err := l.scaleChange(s, f.Fields)
 		if err != nil || change == (client.Scale{}) {
 			return said("Nothing was changed: the numbers are the same.", err)
 		}
@@ -178,30 +181,30 @@ func askScale(l *call) (*form, error) {
 	return f, nil
 }
 
-// scaleChange returns the numbers that differ from those in the fields. The others stay with the manifest.
-func (l *call) scaleChange(fields []field) (change client.Scale, err error) {
+// scaleChange returns the numbers that differ from those of a service. The others stay with the manifest.
+func (l *call) scaleChange(s *api.ServiceInfo, fields []field) (change client.Scale, err error) {
+	cpu, err1 := api.ParseCPU(l.field("cpu"))
+	memory, err2 := api.ParseSize(l.field("memory"), api.MiB)
+	if cpu != s.CPU {
+		change.CPU = &cpu
+	}
+	if memory/api.MiB != s.Memory/api.MiB {
+		change.Memory = &memory
+	}
+	counts := map[string]**int{"count": &change.Count, "min": &change.Min, "max": &change.Max}
 	for _, f := range fields {
+		if counts[f.Name] == nil {
+			continue
+		}
 		n, err := l.whole(f.Name, f.Label)
 		if err != nil {
 			return change, err
 		}
-		if strconv.Itoa(n) == f.Value {
-			continue
-		}
-		switch f.Name {
-		case "count":
-			change.Count = &n
-		case "min":
-			change.Min = &n
-		case "max":
-			change.Max = &n
-		case "cpu":
-			change.CPU = new(api.MilliCPU(n))
-		case "memory":
-			change.Memory = new(api.Bytes(n) * api.MiB)
+		if strconv.Itoa(n) != f.Value {
+			*counts[f.Name] = &n
 		}
 	}
-	return change, nil
+	return change, firstError(err1, err2)
 }
 
 func askReset(l *call) (*form, error) {

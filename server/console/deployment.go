@@ -43,7 +43,7 @@ func (t *track) Stations() []string {
 func trackOf(row copyRow) track {
 	t := track{copyRow: row}
 	switch p := &row.ProcessInfo; {
-	case p.Ready:
+	case p.Ready, p.Status == "complete":
 		t.Done = len(stations)
 	case p.Health == api.HealthHealthy:
 		t.Done = 4
@@ -112,6 +112,9 @@ func showDeployment(l *call) (*page, error) {
 		"Newest": app.Deployment == d.ID, "Active": app.Release == d.Release, "Deploys": l.deploys(), "Services": u.Services,
 		"Seen": app.Deployment,
 	}
+	if r, err := l.rack.Release(l, l.app(), string(d.Release)); err == nil { // the rack may have it no more
+		head["Notes"], head["Stopped"], head["Build"] = r.Notes, r.Stopped, r.Build
+	}
 	if err := l.addVariables(head, d, &app); err != nil {
 		return nil, err
 	}
@@ -161,19 +164,4 @@ func says(u *api.DeploymentUpdate) string {
 		return string(d.Status)
 	}
 	return "ready: " + strings.Join(parts, ", ")
-}
-
-// showDeployments lists the deployments of an app.
-func showDeployments(l *call) (*page, error) {
-	deployments, err := l.rack.Deployments(l, l.app())
-	if err != nil {
-		return nil, err
-	}
-	numbers, err := l.releaseNumbers()
-	if err != nil {
-		return nil, err
-	}
-	return &page{Title: "Deployments of " + string(l.app()), Tab: "deployments", Parts: []part{
-		{ID: "deployments", Data: map[string]any{"App": l.app(), "Deployments": deployments, "Numbers": numbers}},
-	}}, nil
 }

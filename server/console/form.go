@@ -32,7 +32,9 @@ type form struct {
 	Basis string
 	// Again means that the form is shown once more before anything is done, with what follows from the input.
 	Again bool
-	do    func() (outcome, error)
+	// Upload means that the form has a source. AsksWhy shows the field for a reason, as Danger does.
+	Upload, AsksWhy bool
+	do              func() (outcome, error)
 
 	// To is where the form is sent, Number its number, and Problem why it was refused.
 	To, Number, Problem, Reason string
@@ -44,13 +46,15 @@ type item struct{ Tone, Word, Name, Says string }
 // field is an input of a form.
 type field struct {
 	Name, Label, Help string
-	// Kind is a type of <input>, or one of area, select and folder; "" is text.
+	// Kind is a type of <input>, or one of area, select, choice and folder; "" is text.
 	Kind        string
 	Value, Hint string
 	Options     []option
 	Required    bool
 	// Stored says that Value is a setting as the rack has it now.
 	Stored bool
+	// More means that few people need it, so that it is behind a click.
+	More bool
 }
 
 // option is an entry of a select.
@@ -64,9 +68,9 @@ func options[T ~string](values ...T) (out []option) {
 	return out
 }
 
-// HasFiles reports whether the form uploads files.
-func (f *form) HasFiles() bool {
-	return slices.ContainsFunc(f.Fields, func(one field) bool { return one.Kind == "file" })
+// Shown returns the fields that are behind a click, or the others.
+func (f *form) Shown(more bool) []field {
+	return slices.DeleteFunc(slices.Clone(f.Fields), func(one field) bool { return one.More != more })
 }
 
 // keep gives the fields the values that the user has sent. If the form was overtaken, the stored fields show the
@@ -146,11 +150,7 @@ func (l *call) span(name string) (time.Duration, error) {
 	if l.field(name) == "" {
 		return 0, nil
 	}
-	d, err := time.ParseDuration(l.field(name))
-	if err != nil || d < 0 {
-		return 0, api.Errorf(api.CodeInvalid, "%.20q is not a duration; write 30s, 15m or 12h", l.field(name))
-	}
-	return d, nil
+	return api.ParseDuration(l.field(name))
 }
 
 // find returns the element of a list that has a name. kind says what it is.

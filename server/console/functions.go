@@ -54,6 +54,10 @@ func (c *Console) functions() template.FuncMap {
 			line, _, _ := strings.Cut(text, "\n")
 			return line
 		},
+		"who": func(author string) string { // without the git host of an account
+			return author[strings.IndexByte(author, ':')+1:]
+		},
+		"icon": icon,
 		"short": func(id string) string { // of a digest or commit
 			return id[:min(len(id), 10)]
 		},
@@ -129,7 +133,7 @@ var tones = map[string]string{
 	"running": "ok", "ready": "ok", "healthy": "ok", "alive": "ok", "succeeded": "ok", "complete": "ok", "active": "ok",
 	"live": "ok", "kept": "ok", "proved": "ok", "valid": "ok", "sync": "ok", "sending": "ok",
 	"updating": "go", "promoting": "go", "pending": "go", "assigned": "go", "pulling": "go", "starting": "go",
-	"joining": "go", "stopping": "go", "building": "go", "queued": "go", "deploying": "go",
+	"joining": "go", "stopping": "go", "building": "go", "queued": "go", "deploying": "go", "renaming": "go",
 	"rolling-back": "warn", "rolling back": "warn", "draining": "warn", "cordoned": "warn", "waiting": "warn",
 	"paused": "warn", "suspended": "warn", "degraded": "warn", "in trouble": "warn", "untried": "warn",
 	"not renewed": "warn", "behind": "warn", "held": "warn", "blocked": "warn",

@@ -2,7 +2,10 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,9 +19,12 @@ type gitPage struct {
 	Deploys, Admin bool
 }
 
-// showGit shows what became of the commits of an app, and its previews.
+// showGit shows the repository of an app, and its previews.
 func showGit(l *call) (*page, error) {
 	g, err := l.git()
+	if g != nil { // the others are in the history
+		g.Runs = slices.DeleteFunc(g.Runs, func(r api.GitRun) bool { return r.Pull == 0 })
+	}
 	data := gitPage{l.app(), g, l.deploys(), l.admin()}
 	return &page{Title: "Git of " + string(l.app()), Tab: "git",
 		Parts: []part{{ID: "git", Data: data}, {ID: "previews", Data: data}, {ID: "git-runs", Data: data}}}, err
@@ -71,11 +77,14 @@ func askConnectGit(l *call) (*form, error) {
 			{Name: "repository", Label: "Repository", Required: true, Hint: "acme/shop", Value: old.Repository},
 			{Name: "branch", Label: "Branch", Value: old.Branch, Help: "Empty for the default branch."},
 			{Name: "dir", Label: "Directory of the app", Value: old.Dir, Help: "Empty for the root."},
-			{Name: "manifest", Label: "Manifest or Compose file", Value: old.Manifest, Help: "Only if it has another name."},
-			{Name: "paths", Label: "Deploy only if these have changed", Kind: "area", Value: strings.Join(old.Paths, "\n"),
-				Help: "One pattern on each line, as in .dockerignore. Empty for the directory of the app."},
-			{Name: "wait", Label: "Wait until the other checks of a commit have passed", Kind: "checkbox", Value: ticked(old.Wait)},
-			{Name: "checks", Label: "Checks that must be among them", Kind: "area", Value: strings.Join(old.Checks, "\n")},
+			{Name: "manifest", Label: "Manifest or Compose file", More: true, Value: old.Manifest,
+				Help: "Only if it has another name."},
+			{Name: "paths", Label: "Deploy only if these have changed", More: true, Kind: "area",
+				Value: strings.Join(old.Paths, "\n"),
+				Help:  "One pattern on each line, as in .dockerignore. Empty for the directory of the app."},
+			{Name: "wait", Label: "Wait until the other checks of a commit have passed", More: true, Kind: "checkbox", Value: ticked(old.Wait)},
+			{Name: "checks", Label: "Checks that must be among them", More: true, Kind: "area",
+				Value: strings.Join(old.Checks, "\n")},
 		},
 		do: func() (outcome, error) {
 			_, err := l.rack.ConnectGit(l, l.app(), api.GitSettings{Host: l.field("host"), Repository: l.field("repository"),
@@ -109,7 +118,7 @@ func askDeployGit(l *call) (*form, error) {
 	f.Fields = []field{{Name: "branch", Label: "Branch", Value: g.Branch, Required: true}}
 	f.do = func() (outcome, error) {
 		run, err := l.rack.DeployBranch(l, l.app(), l.field("branch"))
-		return said(fmt.Sprintf("Commit %.10s is on its way.", run.Commit), err)
+		return outcome{To: l.at(""), Says: fmt.Sprintf("Commit %.10s is on its way.", run.Commit)}, err
 	}
 	return f, nil
 }
@@ -164,25 +173,44 @@ func askApprovePreview(l *call) (*form, error) {
 
 func askAddGitHost(l *call) (*form, error) {
 	return &form{
-		Title: "Add a git host", Label: "Add", Back: l.at("git"), Tab: "git", Command: "slipway git hosts add URL",
-		Says: "All apps of the rack can use it. A host with the same name is replaced, with all its settings.",
+		Title: "Add a git host", Label: "Add", Back: Path + "new", Tab: "new", Command: "slipway git hosts add URL",
+		Says: "The rack reads repositories there, and sets their webhooks and the statuses of commits.",
 		Fields: []field{
-			{Name: "url", Label: "URL", Required: true, Hint: "https://github.com"},
-			{Name: "kind", Label: "Kind", Kind: "select", Options: options(api.GitHub, api.GitLab, api.Gitea)},
-			{Name: "name", Label: "Name", Help: "Empty for that of its kind."},
-			{Name: "credential", Label: "Token, or private key of a GitHub App", Kind: "area", Required: true},
-			{Name: "id", Label: "ID of the GitHub App", Kind: "number", Value: "0", Help: "0 for a token."},
-			{Name: "allow", Label: "Repositories that deployers may connect", Kind: "area",
+			{Name: "url", Label: "URL", Required: true, Hint: "https://github.com",
+				Help: "Of GitHub, GitLab, Gitea or Forgejo."},
+			{Name: "credential", Label: "Token, or private key of a GitHub App", Kind: "area"},
+			{Name: "kind", Label: "Kind", Kind: "select", More: true,
+				Options: slices.Concat([]option{{"", "Find out"}}, options(gitKinds...))},
+			{Name: "name", Label: "Name", More: true, Help: "Empty for that of its kind. A host with that name is replaced."},
+			{Name: "id", Label: "ID of the GitHub App", Kind: "number", Value: "0", More: true, Help: "0 for a token."},
+			{Name: "allow", Label: "Repositories that deployers may connect", Kind: "area", More: true,
 				Help: "One on each line, such as acme/* or acme/shop=shop-*. Empty if only admins may."},
 		},
-		do: func() (outcome, error) {
-			id, err := l.whole("id", "the ID of the App")
-			if err != nil {
-				return outcome{}, err
-			}
-			h, err := l.rack.PutGitHost(l, api.GitHost{Name: l.field("name"), Kind: api.GitKind(l.field("kind")),
-				URL: l.field("url"), AppID: int64(id), Allow: l.lines("allow")}, l.text("credential"))
-			return said(fmt.Sprintf("Added git host %s, where the rack is %s.", h.Name, h.Account), err)
-		},
+		do: l.addGitHost,
 	}, nil
+}
+
+var gitKinds = []api.GitKind{api.GitHub, api.GitLab, api.Gitea}
+
+// addGitHost stores a host. Without a kind, it takes the first whose API accepts the token there.
+func (l *call) addGitHost() (outcome, error) {
+	id, err := l.whole("id", "the ID of the App")
+	if err != nil {
+		return outcome{}, err
+	}
+	kinds := gitKinds
+	if l.field("kind") != "" {
+		kinds = []api.GitKind{api.GitKind(l.field("kind"))}
+	}
+	var refusals []error
+	for _, kind := range kinds {
+		h, err := l.rack.PutGitHost(l, api.GitHost{Name: l.field("name"), Kind: kind, URL: l.field("url"),
+			AppID: int64(id), Allow: l.lines("allow")}, l.text("credential"))
+		if api.CodeOf(err) != api.CodeInvalid {
+			return outcome{To: Path + "new/repository?host=" + url.QueryEscape(h.Name),
+				Says: fmt.Sprintf("Added git host %s, where the rack is %s.", h.Name, h.Account)}, err
+		}
+		refusals = append(refusals, err)
+	}
+	return outcome{}, errors.Join(slices.CompactFunc(refusals, func(a, b error) bool { return a.Error() == b.Error() })...)
 }

@@ -49,3 +49,12 @@ func (f *fakeRack) SetPreviews(context.Context, *pb.SetPreviewsRequest) (*pb.Emp
 func (f *fakeRack) ApprovePreview(context.Context, *pb.GitRunRequest) (*pb.Empty, error) {
 	return &pb.Empty{}, nil
 }
+
+func (f *fakeRack) ListRepositories(_ context.Context, r *pb.ListRepositoriesRequest) (*pb.Documents, error) {
+	all := []api.GitRepository{{Name: "acme/shop", Default: "main", Branches: []string{"main", "prices"}},
+		{Name: "acme/blog", Default: "trunk" + sick(f, `"'><script>alert(1)</script>`)}}
+	if r.GetRepository() != "" {
+		all = all[:1]
+	}
+	return pb.Docs(all), nil
+}

@@ -63,3 +63,9 @@ func askRetryJob(l *call) (*form, error) {
 		},
 	}, nil
 }
+
+// countJobs returns how many jobs of the app are on record.
+func (l *call) countJobs() (int, error) {
+	jobs, err := l.rack.Jobs(l, l.app())
+	return len(jobs), err
+}

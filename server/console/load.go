@@ -94,6 +94,8 @@ type loads struct {
 	Late     bool
 	Rows     []loadRow
 	Problem  string
+	// Sparks have the CPU of each service, for its card.
+	Sparks map[api.ServiceName]graph
 }
 
 // loadRow has the values of all graphs at one time.
@@ -119,6 +121,7 @@ func (l *call) graphs(deployments []api.Deployment, numbers map[api.ReleaseID]in
 		for i, m := range measures {
 			all.Go(func() { out.Graphs[i], problems[i] = l.measure(ctx, m, out.From, out.To, r.Span/loadPoints) })
 		}
+		all.Go(func() { out.Sparks = l.sparks(ctx, out.From, out.To, r.Span/loadPoints) })
 		all.Wait()
 		out.Problem = cmp.Or(problems...)
 		return out, nil
@@ -152,6 +155,27 @@ func (l *call) measure(ctx context.Context, m measure, from, to time.Time, step 
 		more, _ = ask(m.more)
 	}
 	return draw(m, points, more, from, to, step), problem
+}
+
+// sparks asks for the CPU of each service. The graphs say it if that fails.
+func (l *call) sparks(ctx context.Context, from, to time.Time, step time.Duration) map[api.ServiceName]graph {
+	query := fmt.Sprintf(`100 * sum by (service) (rate(slipway_process_cpu_seconds_total{app=%q}[%s]))`, l.app(),
+		max(rateMin, 2*step))
+	answer, _ := l.rack.Metrics(ctx, l.app(), api.MetricsQuery{Query: query, From: from, To: to, Step: step})
+	sparks := map[api.ServiceName]graph{}
+	for _, series := range answer.Series {
+		cpu := measure{title: "CPU", unit: "% of a core", least: 1}
+		sparks[api.ServiceName(series.Labels["service"])] = draw(cpu, series.Points, nil, from, to, step)
+	}
+	return sparks
+}
+
+// Spark returns the small graph of a service; nil if there is none. l may be nil.
+func (l *loads) Spark(service api.ServiceName) *graph {
+	if l == nil || !l.Sparks[service].Known {
+		return nil
+	}
+	return new(l.Sparks[service])
 }
 
 // draw makes a graph of points. Times without a value stay empty.

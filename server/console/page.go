@@ -120,7 +120,10 @@ func (c *Console) write(w http.ResponseWriter, l *call, p *page, status int) {
 		data["Known"] = p.Position
 	}
 	if l.app() != "" && p.Tab != "" {
-		data["App"] = l.app()
+		data["App"], data["Tab"] = l.app(), cmp.Or(tabAbove[p.Tab], p.Tab)
+	}
+	if l.rack != nil && c.cfg.Manual != nil && status == http.StatusOK {
+		data["Help"] = manualPages[p.Tab]
 	}
 	if len(parts) > 0 && parts[0].ID == "nav" {
 		data["Nav"], parts = parts[0], parts[1:]
@@ -166,13 +169,18 @@ type entry struct{ Tab, Label string }
 
 // tabs are the pages of an app after its first one, rackPages those of the rack, and adminPages those for admins.
 var (
-	tabs = []entry{{"deployments", "Deployments"}, {"builds", "Builds"}, {"releases", "Releases"}, {"logs", "Logs"},
-		{"variables", "Variables"}, {"domains", "Domains"}, {"data", "Data"}, {"timers", "Timers"}, {"events", "Events"},
-		{"jobs", "Jobs"}, {"git", "Git"}, {"proposals", "Proposals"}, {"why", "Why"}, {"settings", "Settings"}}
+	tabs = []entry{{"deployments", "Deployments"}, {"logs", "Logs"}, {"variables", "Variables"}, {"data", "Data"},
+		{"settings", "Settings"}}
 	rackPages = []entry{{"events", "Events"}, {"nodes", "Nodes"}, {"pools", "Pools"}, {"risks", "Risks"},
 		{"teams", "Teams"}}
-	adminPages = []entry{{"certificates", "Certificates"}, {"drains", "Log drains"}, {"tokens", "Tokens"}}
+	adminPages = []entry{{"certificates", "Certificates"}, {"drains", "Log drains"}, {"tokens", "People"}}
 )
+
+// tabAbove has the tab under which a page of an app is, if it has none of its own.
+var tabAbove = map[string]string{
+	"builds": "deployments", "releases": "deployments", "proposals": "deployments", "why": "app", "timers": "app",
+	"jobs": "app", "shell": "app", "domains": "settings", "git": "settings", "events": "settings",
+}
 
 // rackInfo describes the rack. It asks once for each version of a page, as do apps and wrong.
 func (l *call) rackInfo() (*api.RackInfo, error) {
@@ -205,6 +213,8 @@ type nav struct {
 	Tab            string
 	Who            api.Token
 	Deploys        bool
+	// InRack means that the page is one of Pages.
+	InRack bool
 }
 
 // navigation returns what is beside every page: the apps, and who has signed in.
@@ -221,6 +231,8 @@ func navigation(l *call, p *page) (*nav, error) {
 	if l.admin() {
 		n.Pages = slices.Concat(n.Pages, adminPages)
 	}
+	n.Pages = slices.Concat(n.Pages, []entry{{"deleted", "Deleted apps"}})
+	n.InRack = n.App == "" && slices.ContainsFunc(n.Pages, func(e entry) bool { return e.Tab == p.Tab })
 	w := &wrong{}
 	if info.Troubles > 0 {
 		if w, err = l.wrong(""); err != nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/docs"
 	"slipway/e2e/browser"
 	"slipway/e2e/need"
 )
@@ -36,7 +37,8 @@ func addresses() map[string]string {
 		"missing": "apps/shpo", "sign-in": "sign-in",
 		"no-shell": "apps/shop/processes/pmoqgxmvayv/shell", "ended-shell": "apps/shop/processes/pendedended/shell",
 	}
-	name := strings.NewReplacer("{$}", "rack", "/{app}", "", "/{id}", "-one", "/{node}", "-one", "/{process}", "", "/", "-")
+	name := strings.NewReplacer("{$}", "rack", "/{app}", "", "/{id}", "-one", "/{node}", "-one", "/{process}", "",
+		"/{resource}", "-one", "/{page}", "", "/", "-")
 	for path := range views() {
 		address, _ := sample(path)
 		all[name.Replace(path)] = cmp.Or(all[name.Replace(path)], address)
@@ -56,7 +58,7 @@ var awaited = map[string]string{"apps-processes-shell": "app@web", "no-shell": "
 func look(t *testing.T, f *fakeRack) (*browser.Browser, string) {
 	f.now = time.Now()
 	server := httptest.NewUnstartedServer(open(Config{Conn: serveRack(t, f), Now: func() time.Time { return f.now },
-		Log: slog.New(slog.DiscardHandler), Read: readNothing, Uploads: t.TempDir()}, os.DirFS("files")))
+		Log: slog.New(slog.DiscardHandler), Read: readNothing, Manual: docs.Manual, Uploads: t.TempDir()}, os.DirFS("files")))
 	server.EnableHTTP2 = true
 	server.StartTLS()
 	t.Cleanup(server.CloseClientConnections)

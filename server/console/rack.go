@@ -96,6 +96,7 @@ func showRack(l *call) (*page, error) {
 		{ID: "troubles", Data: wrong},
 		{ID: "operations", Data: doing},
 		{ID: "apps", Data: map[string]any{"Apps": apps, "More": more, "Find": filter, "Deploys": l.deploys()}},
+		{ID: "room", Data: info},
 		{ID: "nodes", Data: nodes},
 	}}, err
 }

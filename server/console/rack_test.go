@@ -245,11 +245,14 @@ func (f *fakeRack) ListServices(_ context.Context, r *pb.AppRequest) (*pb.Docume
 	return pb.Docs(f.services(r.GetApp())), nil
 }
 
-func (f *fakeRack) ListResources(context.Context, *pb.AppRequest) (*pb.Documents, error) {
-	return pb.Docs([]api.ResourceInfo{
-		{Name: "database", Type: "postgres", Status: "running", Node: "node-2", Backup: &api.Backup{Status: api.BackupProved,
-			Ended: f.ago(7 * time.Hour)}}, {Name: "cache", Type: "redis", Status: "starting"},
-	}), nil
+// ListResources has the URL only for those who may deploy.
+func (f *fakeRack) ListResources(ctx context.Context, _ *pb.AppRequest) (*pb.Documents, error) {
+	database := api.ResourceInfo{Name: "database", Type: "postgres", Status: "running", Node: "node-2",
+		Image: "postgres:17", Backup: &api.Backup{Status: api.BackupProved, Ended: f.ago(7 * time.Hour)}}
+	if f.tokens[secretOf(ctx)].Role != api.RoleViewer {
+		database.URL = "postgres://app:" + secretValue + "@database.shop:5432/app"
+	}
+	return pb.Docs([]api.ResourceInfo{database, {Name: "cache", Type: "redis", Status: "starting"}}), nil
 }
 
 func (f *fakeRack) ListTimers(context.Context, *pb.AppRequest) (*pb.Documents, error) {
@@ -272,6 +275,7 @@ func (f *fakeRack) releases() (out []api.ReleaseInfo) {
 			Description: []string{"Show the price with tax", "Faster search", hostile}[n%3], EnvNames: []string{"DATABASE_URL",
 				"MAIL_FROM", "STRIPE_KEY"}, Manifest: "services:\n  web:\n    build: .\n    port: 3000\n",
 		}
+		r.Unused = []string{"MAIL_FROM"}
 		if n == 12 {
 			r.Status = "active"
 		}

@@ -9,17 +9,6 @@ import (
 	"slipway/api"
 )
 
-// showReleases lists the releases of an app.
-func showReleases(l *call) (*page, error) {
-	releases, err := l.rack.Releases(l, l.app())
-	if err != nil {
-		return nil, err
-	}
-	return &page{Title: "Releases of " + string(l.app()), Tab: "releases", Parts: []part{
-		{ID: "releases", Data: map[string]any{"App": l.app(), "Releases": releases}},
-	}}, nil
-}
-
 // diffLine is a line of a unified diff.
 type diffLine struct {
 	Kind string // add, remove, place, or "" for lines that both have

@@ -21,13 +21,21 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/docs"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
 )
 
 // samples has the query that an address needs, and after a space what a user types into its form.
 var samples = map[string]string{
-	"new": " name=shop&compose=services:", "apps/{app}/deploy": " compose=services:&variables=A%3D1",
+	"new/upload": " name=shop", "new/compose": " name=shop&compose=services:", "new/image": " name=shop&image=nginx&port=80",
+	"new/connect":  "host=gitea&repository=acme/shop name=shop&branch=main&database=postgres",
+	"new/database": " name=shop&type=postgres", "new/host": " url=https://git.example.com&kind=gitea&credential=x&id=0",
+	"apps/{app}/manifest/edit": " text=services:", "apps/{app}/manifest/database": " type=redis",
+	"apps/{app}/manifest/volume": " path=/data", "apps/{app}/manifest/port": " port=80",
+	"apps/{app}/manifest/variable": "name=MAIL_FROM", "apps/{app}/data/url": "resource=database",
+	"apps/{app}/rename": " name=store&confirm=shop", "tokens/invite": " name=bob&role=viewer",
+	"apps/{app}/deploy":   " compose=services:&variables=A%3D1",
 	"apps/{app}/rollback": "release=R11", "apps/{app}/promote": "release=R14",
 	"apps/{app}/scale": "service=web count=5&cpu=500&memory=512", "apps/{app}/reset": "service=web",
 	"apps/{app}/restart": "service=web", "apps/{app}/stop": "process=pqckiqeowoa",
@@ -55,8 +63,7 @@ var samples = map[string]string{
 	"alerts/remove": "app=shop&name=slack", "alerts/silence": " app=shop&for=1h", "alerts/end-silence": "app=shop&trouble=backup",
 	"apps/{app}/git/connect": " repository=acme/shop", "apps/{app}/git/now": " branch=main",
 	"apps/{app}/git/previews": " max=3", "apps/{app}/git/approve": "pull=7",
-	"apps/{app}/git/host": " url=https://git.example.com&kind=gitea&credential=x&id=0",
-	"tokens/create":       " name=bob&role=viewer", "tokens/remove": "id=t2",
+	"tokens/create": " name=bob&role=viewer", "tokens/remove": "id=t2",
 }
 
 // sample returns an address for a path of the tables, and the input of its form.
@@ -64,7 +71,7 @@ func sample(path string) (string, url.Values) {
 	query, typed, _ := strings.Cut(samples[path], " ")
 	input, _ := url.ParseQuery(typed) // a mistake shows as a form that is refused
 	address := strings.NewReplacer("{$}", "", "{app}", "shop", "{node}", "n1", "{process}", "pqckiqeowoa",
-		"proposals/{id}", "proposals/P1",
+		"proposals/{id}", "proposals/P1", "{resource}", "database", "{page}", "first-app.md",
 		"deployments/{id}", "deployments/D12", "builds/{id}", "builds/B15", "releases/{id}", "releases/R13").Replace(path)
 	return strings.TrimSuffix(address+"?"+query, "?"), input
 }
@@ -84,7 +91,7 @@ func readNothing(context.Context, Upload) (*Source, error) {
 func newUser(t *testing.T) (user, *fakeRack) {
 	f := &fakeRack{now: time.Now(), sound: true}
 	c := New(Config{Conn: serveRack(t, f), Now: time.Now, Log: slog.New(slog.DiscardHandler), Read: readNothing,
-		Uploads: t.TempDir()})
+		Manual: docs.Manual, Uploads: t.TempDir()})
 	c.hurry = time.Minute // the machine may be busy
 	return user{t, c, "admin"}, f
 }
@@ -107,7 +114,7 @@ type file struct{ field, name, content string }
 
 func (u user) post(address string, fields url.Values, files ...file) *httptest.ResponseRecorder {
 	body, kind := bytes.NewBufferString(fields.Encode()), "application/x-www-form-urlencoded"
-	if address == "new" || strings.HasSuffix(address, "/deploy") {
+	if address == "new/upload" || address == "new/compose" || strings.HasSuffix(address, "/deploy") {
 		body.Reset()
 		m := multipart.NewWriter(body)
 		for name := range fields {
@@ -154,7 +161,7 @@ var callers = []string{"admin", "deployer", "viewer", "deployer-of-shop", "deplo
 func guarded(t *testing.T) (map[string]user, *fakeRack) {
 	f, s, users := &fakeRack{now: time.Now(), sound: true, tokens: map[string]api.Token{}}, state.New(), map[string]user{}
 	c := New(Config{Conn: serveRack(t, f, auth.NewGuard(s, time.Now).ServerOptions(nil)...), Now: time.Now,
-		Log: slog.New(slog.DiscardHandler), Read: readNothing, Uploads: t.TempDir()})
+		Log: slog.New(slog.DiscardHandler), Read: readNothing, Manual: docs.Manual, Uploads: t.TempDir()})
 	for i, name := range callers[:len(callers)-1] {
 		role, app, _ := strings.Cut(name, "-of-")
 		secret, token := auth.NewSecret(), state.Token{ID: name, Name: name, Role: role}

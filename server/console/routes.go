@@ -28,18 +28,23 @@ func views() map[string]view {
 		"teams":        showTeams,
 		"tokens":       showTokens,
 
+		"new":            showNewApp,
+		"new/repository": showRepositories,
+		"manual/{page}":  showManual,
+
 		"apps/{app}":                           showApp,
-		"apps/{app}/deployments":               showDeployments,
+		"apps/{app}/deployments":               showHistory,
+		"apps/{app}/builds":                    showHistory, // for bookmarks, as the next one
+		"apps/{app}/releases":                  showHistory,
 		"apps/{app}/deployments/{id}":          showDeployment,
-		"apps/{app}/builds":                    showBuilds,
 		"apps/{app}/builds/{id}":               showBuild,
-		"apps/{app}/releases":                  showReleases,
 		"apps/{app}/releases/{id}":             showRelease,
 		"apps/{app}/proposals":                 showProposals,
 		"apps/{app}/proposals/{id}":            showProposal,
 		"apps/{app}/variables":                 showVariables,
 		"apps/{app}/domains":                   showDomains,
 		"apps/{app}/data":                      showData,
+		"apps/{app}/databases/{resource}":      showDatabase,
 		"apps/{app}/timers":                    showTimers,
 		"apps/{app}/git":                       showGit,
 		"apps/{app}/jobs":                      showJobs,
@@ -77,7 +82,19 @@ func actions() map[string]action {
 	deployer := func(ask func(l *call) (*form, error)) action { return action{needs: api.RoleDeployer, ask: ask} }
 	admin := func(ask func(l *call) (*form, error)) action { return action{needs: api.RoleAdmin, ask: ask} }
 	return map[string]action{
-		"new":               {needs: api.RoleDeployer, ask: askNewApp, files: true},
+		"new/upload":   {needs: api.RoleDeployer, ask: askNewUpload, files: true},
+		"new/compose":  {needs: api.RoleDeployer, ask: askNewCompose, files: true},
+		"new/connect":  deployer(askNewRepository),
+		"new/image":    deployer(askNewImage),
+		"new/database": deployer(askNewDatabase),
+		"new/host":     admin(askAddGitHost),
+
+		"apps/{app}/manifest/edit":     deployer(askEditManifest),
+		"apps/{app}/manifest/database": deployer(askAddDatabase),
+		"apps/{app}/manifest/volume":   deployer(askAddVolume),
+		"apps/{app}/manifest/port":     deployer(askSetPort),
+		"apps/{app}/manifest/variable": deployer(askDeliver),
+
 		"apps/{app}/deploy": {needs: api.RoleDeployer, ask: askDeploy, files: true},
 
 		"apps/{app}/rollback": deployer(askRollback),
@@ -103,6 +120,7 @@ func actions() map[string]action {
 		"apps/{app}/domains/add":    deployer(askAddDomains),
 		"apps/{app}/domains/remove": deployer(askRemoveDomain),
 
+		"apps/{app}/data/url":            deployer(askShowURL),
 		"apps/{app}/data/backup":         deployer(askBackUp),
 		"apps/{app}/data/restore":        deployer(askRestore),
 		"apps/{app}/data/restore-time":   deployer(askRestoreTime),
@@ -117,7 +135,6 @@ func actions() map[string]action {
 		"apps/{app}/git/now":        deployer(askDeployGit),
 		"apps/{app}/git/previews":   deployer(askPreviews),
 		"apps/{app}/git/approve":    deployer(askApprovePreview),
-		"apps/{app}/git/host":       admin(askAddGitHost),
 
 		"apps/{app}/timers/run":     deployer(askRunTimer),
 		"apps/{app}/timers/suspend": deployer(askSuspendTimer(true)),
@@ -125,14 +142,17 @@ func actions() map[string]action {
 		"apps/{app}/jobs/cancel":    deployer(askCancelJob),
 		"apps/{app}/jobs/retry":     deployer(askRetryJob),
 
-		"apps/{app}/pause":  deployer(askPause),
-		"apps/{app}/resume": deployer(askResume),
-		"apps/{app}/clone":  deployer(askClone),
-		"apps/{app}/expire": deployer(askExpire),
-		"apps/{app}/delete": deployer(askDelete),
-		"apps/{app}/lock":   admin(askLock(true)),
-		"apps/{app}/unlock": admin(askLock(false)),
-		"deleted/undelete":  deployer(askUndelete),
+		"apps/{app}/stop-all": deployer(askStopApp),
+		"apps/{app}/start":    deployer(askStartApp),
+		"apps/{app}/rename":   deployer(askRename),
+		"apps/{app}/pause":    deployer(askPause),
+		"apps/{app}/resume":   deployer(askResume),
+		"apps/{app}/clone":    deployer(askClone),
+		"apps/{app}/expire":   deployer(askExpire),
+		"apps/{app}/delete":   deployer(askDelete),
+		"apps/{app}/lock":     admin(askLock(true)),
+		"apps/{app}/unlock":   admin(askLock(false)),
+		"deleted/undelete":    deployer(askUndelete),
 
 		"nodes/{node}/cordon":   admin(askCordon),
 		"nodes/{node}/uncordon": admin(askUncordon),
@@ -156,6 +176,7 @@ func actions() map[string]action {
 		"drains/test":   admin(askTestDrain),
 		"drains/remove": admin(askRemoveDrain),
 
+		"tokens/invite": admin(askInvite),
 		"tokens/create": admin(askCreateToken),
 		"tokens/remove": admin(askRemoveToken),
 	}

@@ -11,14 +11,53 @@ import (
 // settingsPage is the data of the page with what can be done to a whole app.
 type settingsPage struct {
 	App            api.AppInfo
+	Manifest       api.ManifestInfo
+	Git            *api.GitInfo // nil for none
 	Deploys, Admin bool
 }
 
 // showSettings shows what can be done to a whole app.
 func showSettings(l *call) (*page, error) {
+	app, err1 := l.rack.App(l, l.app())
+	known, err2 := l.manifest()
+	g, err3 := l.git()
+	data := settingsPage{app, known, g, l.deploys(), l.admin()}
+	return &page{Title: "Settings of " + string(l.app()), Tab: "settings", Parts: []part{{ID: "settings", Data: data}}},
+		firstError(err1, err2, err3)
+}
+
+func askStopApp(l *call) (*form, error) {
+	f, err := l.deploymentForm(&form{
+		Title: "Stop " + string(l.app()), Label: "Stop the app", Danger: true,
+		Command: "slipway apps stop " + string(l.app()),
+		Says:    "Stops all its processes, the databases last. It keeps its data. Every deployment starts it again.",
+	}, func() (api.Deployment, error) { return l.rack.StopApp(l, l.app()) })
+	f.Back, f.Tab = l.at("settings"), "settings"
+	return f, err
+}
+
+func askStartApp(l *call) (*form, error) {
+	f, err := l.deploymentForm(&form{
+		Title: "Start " + string(l.app()), Label: "Start the app", Command: "slipway apps start " + string(l.app()),
+		Says: "Starts it with the code and the variables that it had, the databases first.",
+	}, func() (api.Deployment, error) { return l.rack.StartApp(l, l.app()) })
+	f.Back, f.Tab = l.at(""), "app"
+	return f, err
+}
+
+func askRename(l *call) (*form, error) {
 	app, err := l.rack.App(l, l.app())
-	return &page{Title: "Settings of " + string(l.app()), Tab: "settings",
-		Parts: []part{{ID: "settings", Data: settingsPage{app, l.deploys(), l.admin()}}}}, err
+	return &form{
+		Title: "Rename " + string(l.app()), Label: "Rename", Danger: true, Back: l.at("settings"), Tab: "settings",
+		Says:     "The app keeps its data, backups, releases, domains and repository. Logs and metrics begin anew.",
+		Warnings: []string{"It is down until it has started again, and its old addresses no longer answer."},
+		Fields:   []field{{Name: "name", Label: "New name", Required: true}},
+		Command:  fmt.Sprintf("slipway apps rename %s NAME", l.app()), Basis: basis(app.Created),
+		do: func() (outcome, error) {
+			_, err := l.rack.RenameApp(l, l.app(), api.AppName(l.field("name")))
+			return outcome{To: Path, Says: fmt.Sprintf("The rack renames %s to %s.", l.app(), l.field("name"))}, err
+		},
+	}, err
 }
 
 func askPause(l *call) (*form, error) {

@@ -48,6 +48,24 @@ func (l *call) mayEnter() error {
 		l.who.Role)
 }
 
+// shellPage is the data of the page with a terminal. With Resource, that has the prompt of this database.
+type shellPage struct {
+	api.ProcessInfo
+	Resource string
+}
+
+// commandOf returns what the terminal of a page runs.
+func (l *call) commandOf() ([]string, error) {
+	if l.query("resource") == "" {
+		return shellCommand, nil
+	}
+	r, err := l.rack.Resource(l, l.app(), api.ResourceName(l.query("resource")))
+	if err == nil && len(r.Console) == 0 {
+		err = api.Errorf(api.CodeConflict, "%s has no prompt", r.Name)
+	}
+	return r.Console, err
+}
+
 // showShell shows a terminal. The script of the page connects it.
 func showShell(l *call) (*page, error) {
 	if err := l.mayEnter(); err != nil {
@@ -58,9 +76,12 @@ func showShell(l *call) (*page, error) {
 		return nil, err
 	}
 	out := &page{Title: fmt.Sprintf("Shell in %s %s", p.Service, p.ID), Tab: "shell"}
+	if l.query("resource") != "" {
+		out.Title, out.Tab = "Prompt of "+l.query("resource"), "data"
+	}
 	if l.enters(&p) {
 		out.Number = formNumber()
-		out.Parts = []part{{ID: "shell", Data: p}}
+		out.Parts = []part{{ID: "shell", Data: shellPage{p, l.query("resource")}}}
 	} else {
 		out.Parts = []part{{ID: "no-shell", Data: map[string]any{"Process": p, "End": l.gone(&p)}}}
 	}
@@ -107,8 +128,12 @@ func (c *Console) terminal(w http.ResponseWriter, r *http.Request) {
 // shell runs a shell until it, the process, the pass of the browser or the connection ends.
 func (c *Console) shell(conn *websocket.Conn, r *http.Request) ending {
 	l, err := c.begin(r)
+	var command []string
 	if err == nil {
 		err = l.mayEnter()
+	}
+	if err == nil {
+		command, err = l.commandOf()
 	}
 	if err != nil {
 		return ending{Says: sentence(err), Denied: api.CodeOf(err) == api.CodeDenied}
@@ -121,7 +146,7 @@ func (c *Console) shell(conn *websocket.Conn, r *http.Request) ending {
 	rows, _ := strconv.ParseUint(l.query("rows"), 10, 16)
 	cols, _ := strconv.ParseUint(l.query("cols"), 10, 16) // 0 is a size that is not known
 	process := api.ProcessID(r.PathValue("process"))
-	code, err := l.rack.Exec(ctx, l.app(), client.Exec{Process: process, Command: shellCommand, TTY: true,
+	code, err := l.rack.Exec(ctx, l.app(), client.Exec{Process: process, Command: command, TTY: true,
 		Size: client.Size{Rows: uint16(rows), Cols: uint16(cols)}}, client.Streams{In: t, Out: t, Err: t, Resizes: t.sizes})
 	if cause := context.Cause(ctx); cause != nil {
 		return ending{Says: sentence(cause)} // which the browser sees if it is still there

@@ -70,9 +70,12 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case api.CodeOf(err) == api.CodeDenied:
 		c.askToSignIn(w, r, http.StatusUnauthorized,
-			"This link has been used, or it is too old. Type slipway console for a new one.")
+			"This link has been used, or it is too old. Type slipway console for a new one, or ask for a new invitation.")
 	case err != nil:
 		c.askToSignIn(w, r, http.StatusServiceUnavailable, err.Error())
+	case pass.Token != "":
+		setPass(w, r, pass)
+		c.welcome(w, r, pass)
 	default:
 		setPass(w, r, pass)
 		to := local(r.PostFormValue("to"))
@@ -82,6 +85,15 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 		}
 		http.Redirect(w, r, to, http.StatusSeeOther)
 	}
+}
+
+// welcome answers the link of an invitation. Its token is shown in any case, because nobody can get it again.
+func (c *Console) welcome(w http.ResponseWriter, r *http.Request, pass client.Pass) {
+	r.Header.Set("Cookie", cookieName(r)+"="+pass.Secret)
+	l, _ := c.begin(r) // it has the cookie; without an answer, the page has no name and no menu
+	w.Header().Set("Content-Location", Path)
+	o := l.welcome(pass.Token)
+	c.write(w, l, &page{Title: o.Title, Still: true, Parts: []part{{ID: "result", Data: o}}}, http.StatusOK)
 }
 
 // answerWith answers a form with the page that it leads to. A script shows it, and needs no further request.

@@ -21,6 +21,9 @@ type Upload struct {
 	File string
 	// Earlier returns the newest manifest of the app, and its variables with those that were just given.
 	Earlier func() (manifest string, env map[string]string, err error)
+	// Manifest says where the manifest of the app is. It and Changes are for a source that has none.
+	Manifest func() (api.ManifestInfo, error)
+	Changes  []api.ManifestChange
 }
 
 // Reader reads an upload.
@@ -29,6 +32,9 @@ type Reader func(ctx context.Context, u Upload) (*Source, error)
 // Source is an upload that was read as `slipway deploy` reads a directory.
 type Source struct {
 	File, Manifest string
+	FromCompose    bool
+	// Held is set if the source has no manifest, so that the rack holds this one.
+	Held *api.Held
 	// Set are the variables that the app must get for it.
 	Set   map[string]string
 	Notes []string
@@ -38,45 +44,37 @@ type Source struct {
 	Pack func(ctx context.Context) (io.ReadCloser, error)
 }
 
-// sourceFields returns the fields of a form that takes a source.
-func sourceFields() []field {
-	return []field{
+// Fields of the forms that take a source.
+var (
+	uploadFields = []field{
 		{Name: "folder", Label: "A directory", Kind: "folder",
-			Help: "With slipway.yml, convox.yml or compose.yaml. What .dockerignore names is not built."},
-		{Name: "archive", Label: "Or an archive, or only a Compose file", Kind: "file",
+			Help: "It needs no manifest: a Dockerfile, a Compose file or the source alone will do."},
+		{Name: "archive", Label: "Or an archive", Kind: "file",
 			Help: fmt.Sprintf("A .zip, .tar, .tar.gz or .yaml. An upload may have %s, unpacked %s in %s files.", uploadMax,
 				unpackedMax, number(filesMax))},
-		{Name: "compose", Label: "Or paste a Compose file", Kind: "area", Hint: "services:\n  web:\n    image: …"},
-		{Name: "variables", Label: "Variables", Kind: "area", Help: "Optional. One NAME=VALUE on each line, as in a .env."},
-		{Name: "file", Label: "Manifest or Compose file", Help: "Only if it has another name, such as compose.prod.yaml."},
 	}
-}
+	composeField   = field{Name: "compose", Label: "Compose file", Kind: "area", Hint: "services:\n  web:\n    image: …"}
+	variablesField = field{Name: "variables", Label: "Variables", Kind: "area", More: true,
+		Help: "One NAME=VALUE on each line, as in a .env."}
+	fileField = field{Name: "file", Label: "Manifest or Compose file", More: true,
+		Help: "Only if it has another name, such as compose.prod.yaml."}
+	portField = field{Name: "port", Label: "Port", Kind: "number", More: true,
+		Help: "Only if the source has no manifest, and does not tell it. 0 if the app takes no requests."}
+)
 
-func askNewApp(l *call) (*form, error) {
-	f := &form{
-		Title: "New app", Label: "Create", Back: Path, Tab: "new", Command: "slipway deploy -a NAME",
-		Says: "The rack creates the app, builds your source and deploys it. Without a source, the app is empty.",
-		Fields: slices.Concat([]field{{Name: "name", Label: "Name", Required: true, Hint: "shop",
-			Help: "Lower-case letters, digits and hyphens. It becomes a part of its address."}}, teamField(l),
-			sourceFields()),
-	}
-	f.do = func() (outcome, error) {
-		app := api.AppName(l.field("name"))
-		if err := api.CheckName("app", string(app)); err != nil {
-			return outcome{}, err
-		}
-		d := deploy{call: l, form: f, name: app, release: api.ReleaseInfo{ID: noRelease}, create: true}
-		return d.run()
-	}
-	return f, nil
+// sourceFields returns the fields of a form that takes any source.
+func sourceFields() []field {
+	pasted := composeField
+	pasted.Label, pasted.More = "Or paste a Compose file", true
+	return slices.Concat(uploadFields, []field{pasted, variablesField, portField, fileField})
 }
 
 func askDeploy(l *call) (*form, error) {
 	_, r, err := l.newest()
 	f := &form{
-		Title: "Deploy a source to " + string(l.app()), Label: "Build and deploy", Back: l.at("builds"), Tab: "builds",
+		Title: "Deploy a source to " + string(l.app()), Label: "Build and deploy", Back: l.at(""), Tab: "app",
 		Says:   "The rack builds a release, and switches to it without dropping a request. If it fails, the old one stays.",
-		Fields: sourceFields(), Command: l.command("deploy"), Basis: string(r.ID),
+		Fields: sourceFields(), Command: l.command("deploy"), Basis: string(r.ID), Upload: true,
 	}
 	f.do = (&deploy{call: l, form: f, name: l.app(), release: r}).run
 	return f, err
@@ -97,11 +95,14 @@ func (d *deploy) run() (outcome, error) {
 		return outcome{}, err
 	}
 	src, err := d.read(set) // first, so that a mistake in it leaves nothing behind
+	if api.ReasonOf(err) == api.ReasonNoPort {
+		err = api.Errorf(api.CodeInvalid, "no file of the source tells on which port the app listens; type it under Port")
+	}
 	if err != nil {
 		return outcome{}, err
 	}
 	if d.create {
-		if err := d.createApp(); err != nil {
+		if err := d.createApp(d.name); err != nil {
 			return outcome{}, err
 		}
 	}
@@ -110,7 +111,7 @@ func (d *deploy) run() (outcome, error) {
 		f := d.form
 		f.Title, f.Label, f.Says = "Deploy a source to "+string(d.name), "Build and deploy", ""
 		f.To, f.Basis = appPath(d.name, "deploy"), string(d.release.ID)
-		f.Fields = f.Fields[len(f.Fields)-len(sourceFields()):]
+		f.Fields = slices.DeleteFunc(f.Fields, func(one field) bool { return one.Name == "name" || one.Name == "team" })
 		err = fmt.Errorf("the app %s was created, but not deployed: %w", d.name, err)
 	}
 	if o.Warnings = slices.Concat(notes, o.Warnings); len(o.Warnings) > 0 {
@@ -143,7 +144,33 @@ func (d *deploy) read(set map[string]string) (*Source, error) {
 		maps.Copy(env, set)
 		return d.release.Manifest, env, nil
 	}
-	return d.upload.read(d, Upload{App: d.name, Dir: d.upload.source(), File: file, Earlier: earlier})
+	changes, err := d.firstChanges()
+	if err != nil {
+		return nil, err
+	}
+	src, err := d.upload.read(d, Upload{App: d.name, Dir: d.upload.source(), File: file, Earlier: earlier,
+		Manifest: d.known, Changes: changes})
+	if err != nil {
+		return nil, err
+	}
+	if src.FromCompose && d.upload.files == 1 { // nobody has it in a repository, so the rack keeps it
+		if known, err := d.known(); err == nil {
+			src.Held = &api.Held{Settled: true, Revision: cmp.Or(known.Held, &api.Held{}).Revision}
+		}
+	}
+	if src.Held == nil && len(changes) > 0 {
+		return nil, api.Errorf(api.CodeInvalid, "the source has its own %s, so write the port and the database there", src.File)
+	}
+	return src, nil
+}
+
+// known returns what the rack has of the manifest of the app.
+func (d *deploy) known() (api.ManifestInfo, error) {
+	known, err := d.rack.Manifest(d, d.name)
+	if d.create && !client.WithoutOperations(err) { // if there is such an app, it is not this one
+		return api.ManifestInfo{}, nil
+	}
+	return known, err
 }
 
 // build sends the source, sets the variables and starts the build. src may be nil.
@@ -170,8 +197,9 @@ func (d *deploy) build(src *Source, set map[string]string) (o outcome, err error
 	if src == nil {
 		return outcome{To: appPath(d.name, ""), Says: fmt.Sprintf("Created %s.", d.name)}, nil
 	}
-	b, err := d.rack.CreateBuild(d, d.name, client.Build{Source: digest, Manifest: src.Manifest, ManifestFile: src.File,
-		Description: cmp.Or(d.field("reason"), "uploaded in the console"), Options: api.BuildOptions{Promote: true}})
-	o.To, o.Says = appPath(d.name, "builds/"+string(b.ID)), "The build has begun. If it succeeds, the rack deploys it."
+	_, err = d.rack.CreateBuild(d, d.name, client.Build{Source: digest, Manifest: src.Manifest, ManifestFile: src.File,
+		Held: src.Held, Description: cmp.Or(d.field("reason"), "uploaded in the console"),
+		Options: api.BuildOptions{Promote: true}})
+	o.To, o.Says = appPath(d.name, ""), "The build has begun. If it succeeds, the rack deploys it."
 	return o, err
 }

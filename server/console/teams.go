@@ -31,7 +31,7 @@ func teamField(l *call) []field {
 }
 
 // createApp creates the app of the form, in the team that was chosen.
-func (d *deploy) createApp() error {
-	_, err := d.rack.CreateTeamApp(d, d.name, api.TeamName(d.field("team")))
+func (l *call) createApp(name api.AppName) error {
+	_, err := l.rack.CreateTeamApp(l, name, api.TeamName(l.field("team")))
 	return err
 }

@@ -64,9 +64,9 @@ func (t troubleRow) Link() string {
 		return app + "/why?of=" + url.QueryEscape(t.Object)
 	case api.TroubleDatabase:
 		return app + "/why?of=" + url.QueryEscape(string(api.ResourceName(t.Object).Service()))
-	case api.TroubleBuild:
-		return app + "/builds"
-	case api.TroubleDeployment:
+	case api.TroubleVariable:
+		return app + "/variables"
+	case api.TroubleBuild, api.TroubleDeployment:
 		return app + "/deployments"
 	case api.TroubleVolume, api.TroubleBackup, api.TroubleArchive, api.TroubleStandby:
 		if t.App != "" {

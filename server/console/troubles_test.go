@@ -3,6 +3,8 @@ package console
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -86,8 +88,8 @@ func TestAnAppInTroubleIsNotGreen(t *testing.T) {
 		`<span class="is bad">down</span>`, `<i class="bad"></i>status <small>failed</small>`, `<i class="ok"></i>postgres`)
 	s.has(t, "apps/shop", `<p class="facts"><span class="is bad">crashing</span>`, "has crashed 11 times", "with code 7",
 		"last line: ", "slipway why worker -a shop", "!database is down")
-	s.has(t, "apps/shop", `1 of 2 ready</span><span class="is bad">crashing`, `<b>database</b> <span class="is ok">`)
-	s.has(t, "apps/blog", `<b>database</b> <span class="is bad">down`)
+	s.has(t, "apps/shop", `<h2>worker</h2><span class="is bad">crashing`, `database</a></h2><span class="is ok">`)
+	s.has(t, "apps/blog", `database</a></h2><span class="is bad">down`)
 	s.has(t, "apps/status", "the last build has failed", "/console/apps/status/builds")
 	s.has(t, "apps/postgres", `<p class="facts"><span class="is ok">running</span>`, "!Wrong now")
 }
@@ -113,7 +115,7 @@ func TestNothingIsWrongOnlyIfTheListIsEmpty(t *testing.T) {
 
 func TestBuildsHaveTheirLogs(t *testing.T) {
 	s := newSite(t)
-	s.has(t, "apps/shop/builds", "RUN make: exit code 2", "/console/apps/shop/builds/B15", `<span class="is go">building`, "v14")
+	s.has(t, "apps/shop/deployments", "RUN make: exit code 2", "/console/apps/shop/builds/B15", `<span class="is go">building`, "v14")
 	s.has(t, "apps/shop/builds/B15", `<span class="is bad">failed`, "cc -o shop main.c", "!cannot be read")
 	s.has(t, "apps/shop/builds/B14", "The log cannot be read: node node-3 is down", "!The log is empty")
 }
@@ -124,4 +126,13 @@ func TestTook(t *testing.T) {
 			t.Errorf("%s: %q, want %q", d, got, want)
 		}
 	}
+}
+
+// TestAVariableThatNoServiceGets is named where it is set, before and after.
+func TestAVariableThatNoServiceGets(t *testing.T) {
+	u, _ := newUser(t)
+	const address = "apps/shop/variables/set"
+	answers(t, u.post(address, filled(u.get(address), url.Values{"text": {"API_KEY=abc"}})), http.StatusOK,
+		"No service gets API_KEY")
+	answers(t, u.get("apps/shop/variables"), http.StatusOK, "No service gets it", "manifest/variable?name=MAIL_FROM")
 }

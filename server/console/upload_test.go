@@ -90,7 +90,7 @@ func TestUploadsAreUnpackedInsideTheirDirectory(t *testing.T) {
 		{files: []file{{"folder", "shop/a", ""}, tarOf("b")}, refusal: "choose one of them"},
 	} {
 		got = ""
-		w := u.post("new", filled(u.get("new"), url.Values{"name": {"shop"}}), c.files...)
+		w := u.post("new/upload", filled(u.get("new/upload"), url.Values{"name": {"shop"}}), c.files...)
 		if c.refusal != "" {
 			answers(t, w, http.StatusBadRequest, c.refusal, `value="shop"`, "!"+u.c.cfg.Uploads)
 			calls(t, f)
@@ -106,7 +106,7 @@ func TestUploadsAreUnpackedInsideTheirDirectory(t *testing.T) {
 			t.Errorf("%s has %v: %v", dir, left, err)
 		}
 	}
-	answers(t, u.post("new", filled(u.get("new"), url.Values{"name": {"shop"}, "file": {outside + "/key"}}), tarOf("a")),
+	answers(t, u.post("new/upload", filled(u.get("new/upload"), url.Values{"name": {"shop"}, "file": {outside + "/key"}}), tarOf("a")),
 		http.StatusBadRequest, "is not in the source")
 }
 
@@ -127,7 +127,7 @@ func TestUploadsHaveLimits(t *testing.T) {
 func TestARefusedBuildGoesOnAsTheNewApp(t *testing.T) {
 	u, f := newUser(t)
 	f.refusals = map[string]error{"CreateBuild": api.Errorf(api.CodeInvalid, "required env: KEY")}
-	w := u.post("new", filled(u.get("new"), url.Values{"name": {"shop"}, "compose": {"services:"}, "variables": {"A=1"}}))
+	w := u.post("new/compose", filled(u.get("new/compose"), url.Values{"name": {"shop"}, "compose": {"services:"}, "variables": {"A=1"}}))
 	answers(t, w, http.StatusBadRequest, "was created, but not deployed: required env: KEY", "A=1</textarea>",
 		`action="/console/apps/shop/deploy"`, `name="seen" value="R15"`)
 	if set := calls(t, f, "CreateApp", "SetEnv", "CreateBuild")[1].request.(*pb.SetEnvRequest); set.GetIfRelease() != "none" {

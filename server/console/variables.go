@@ -32,6 +32,7 @@ func (l *call) newest() (api.AppInfo, api.ReleaseInfo, error) {
 type variableRow struct {
 	Name   string
 	Change string // how it differs from the active release: add, change, remove, or ""
+	Unused bool   // no service gets it
 }
 
 // variablesPage is the data of the page with the variables.
@@ -65,7 +66,7 @@ func showVariables(l *call) (*page, error) {
 		data.Waiting = len(diff.Env)
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		data.Rows = append(data.Rows, variableRow{name, changes[name]})
+		data.Rows = append(data.Rows, variableRow{name, changes[name], slices.Contains(r.Unused, name)})
 	}
 	return &page{Title: "Variables of " + string(l.app()), Tab: "variables",
 		Parts: []part{{ID: "variables", Data: data}}}, nil
@@ -149,6 +150,9 @@ func askSetVariables(l *call) (*form, error) {
 		}
 		f.Items = difference(have, set, replace)
 	}
+	if warning := undelivered(&r, set); warning != "" {
+		f.Warnings = append(f.Warnings, warning)
+	}
 	if replace {
 		f.Command = l.command("env set --replace --promote") + " < .env"
 	}
@@ -184,14 +188,19 @@ func difference(have, set map[string]string, replace bool) (items []item) {
 
 func askChangeVariable(l *call) (*form, error) {
 	app, r, err := l.newest()
-	name := l.query("name")
+	name := l.field("name")
 	f := l.variablesForm(&form{
-		Title: "Change " + name, Says: "Makes a new release in which the variable has this value.",
-		Fields:  []field{{Name: "value", Label: "New value", Kind: "area", Help: "As it is, without quotes."}},
+		Title: "Set " + name, Says: "Makes a new release in which the variable has this value.",
+		Fields: []field{{Name: "name", Kind: "hidden", Value: name},
+			{Name: "value", Label: "New value", Kind: "area", Help: "As it is, without quotes."}},
 		Command: l.command("env set %s=VALUE --promote", name),
 	}, &app, &r, func() client.EnvChange { return client.EnvChange{Set: map[string]string{name: l.text("value")}} })
 	if l.r.PostForm.Has("value") && strings.TrimSpace(l.text("value")) == "" {
 		l.askBeforeEmptying(f, name)
+	} else if warning := undelivered(&r, map[string]string{name: l.text("value")}); warning != "" &&
+		!slices.Contains(r.EnvNames, name) { // else its row has said so
+		f.Fields = append(f.Fields, field{Name: "compared", Kind: "hidden", Value: "unused"})
+		f.Again, f.Warnings = l.field("compared") != "unused", append(f.Warnings, warning)
 	}
 	return f, err
 }
@@ -219,7 +228,7 @@ func askShowVariables(l *call) (*form, error) {
 	name := l.query("name")
 	f := &form{
 		Title: "Show the values of all variables", Label: "Show", Back: l.at("variables"), Tab: "variables",
-		Says: "The audit log records that you have looked.", Command: l.command("env"),
+		Says: "The audit log records that you have looked.", Command: l.command("env"), AsksWhy: true,
 	}
 	if name != "" {
 		f.Title, f.Command = "Show the value of "+name, l.command("env get %s", name)

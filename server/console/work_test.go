@@ -277,3 +277,16 @@ func (f *fakeRack) ListTokens(context.Context, *pb.ListTokensRequest) (*pb.Docum
 func (f *fakeRack) CreateToken(_ context.Context, r *pb.CreateTokenRequest) (*pb.CreateTokenReply, error) {
 	return &pb.CreateTokenReply{Token: pb.Marshal(api.Token{Name: r.GetName()}), Secret: "slip_" + formNumber()}, nil
 }
+
+func (f *fakeRack) GetManifest(context.Context, *pb.AppRequest) (*pb.Document, error) {
+	text := "services:\n  web:\n    build: .\n    port: 3000\n" + sick(f, "# </textarea><script>alert(1)</script>")
+	return pb.Doc(api.ManifestInfo{Held: &api.Held{Manifest: text, Settled: true, Revision: 3}}), nil
+}
+
+func (f *fakeRack) ChangeManifest(context.Context, *pb.ChangeManifestRequest) (*pb.Document, error) {
+	return pb.Doc(api.ManifestResult{Build: &api.BuildInfo{ID: "B16"}}), nil
+}
+
+func (f *fakeRack) Invite(context.Context, *pb.CreateTokenRequest) (*pb.PassReply, error) {
+	return &pb.PassReply{Secret: "invitation", Expires: f.now.Add(time.Hour).UnixNano()}, nil
+}

@@ -72,6 +72,8 @@ function adopt(old, now) {
 
 function receive({ part, html }) {
 	const old = document.getElementById(part), now = old.cloneNode(false);
+	// What is typed into a row must stay with that row, and with the version that the user has seen.
+	if ([...old.querySelectorAll(".in-place input:not([type=hidden])")].some(input => input.value)) return;
 	now.innerHTML = html;
 	adopt(old, now);
 	const says = old.querySelector("[data-say]")?.dataset.say, say = document.getElementById("say");

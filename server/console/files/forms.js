@@ -6,7 +6,7 @@ const parse = html => new DOMParser().parseFromString(html, "text/html");
 
 function prepare(box) {
 	document.dispatchEvent(new Event("shown"));
-	box.querySelector(".problem:not(:empty), [tabindex]:is(h1), .ask :is(input:not([type=hidden], #f-reason), textarea, select), .buttons button")?.focus();
+	box.querySelector(".problem:not(:empty), [tabindex]:is(h1), .ask :is(input:not([type=hidden], [name=reason]), textarea, select), .buttons button")?.focus();
 	if (box.querySelector(".items")) box.scrollIntoView(); // the list is to be read first
 }
 
@@ -41,8 +41,8 @@ async function chosen(files) {
 async function body(form, button) {
 	const fields = new FormData(form, button);
 	if (!form.dataset.max) return new URLSearchParams(fields);
-	const data = new FormData(), files = (await chosen([...form.elements.folder.files])).map(f => ["folder", f]);
-	files.push(...[...form.elements.archive.files].map(f => ["archive", f]));
+	const data = new FormData(), files = (await chosen([...form.elements.folder?.files ?? []])).map(f => ["folder", f]);
+	files.push(...[...form.elements.archive?.files ?? []].map(f => ["archive", f]));
 	const mib = n => `${Math.ceil(n / 1048576)} MiB`, size = files.reduce((sum, [, f]) => sum + f.size, 0);
 	if (size > form.dataset.max) throw new Error(`The upload has ${mib(size)}, and the limit is ${mib(form.dataset.max)}. Leave out what the build does not need, or use slipway deploy.`);
 	for (const [name, value] of fields) if (typeof value === "string") data.append(name, value);

@@ -44,9 +44,11 @@ function end({ says: text, next, denied }) {
 }
 
 function open() {
-	const url = new URL(box.dataset.socket, location.href), mine = new WebSocket(Object.assign(url, {
-		protocol: location.protocol.replace("http", "ws"), search: `?rows=${term.rows}&cols=${term.cols}`,
-	}));
+	const url = new URL(box.dataset.socket, location.href);
+	url.protocol = location.protocol.replace("http", "ws");
+	url.searchParams.set("rows", term.rows);
+	url.searchParams.set("cols", term.cols);
+	const mine = new WebSocket(url);
 	let opened = false;
 	socket = mine;
 	early = [];

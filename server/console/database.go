@@ -1,0 +1,92 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/manifest/links"
+)
+
+// databasePage is the data of the page of a database.
+type databasePage struct {
+	databaseRow
+	App api.AppName
+	// Host, User and Database are the parts of its URL that are no secret, and Variable is where services find that.
+	Host, User, Database, Variable string
+	Version                        string
+	Users                          []api.ServiceName
+	Late, Deploys                  bool
+}
+
+// showDatabase shows how to reach a database, what it uses, and its backups.
+func showDatabase(l *call) (*page, error) {
+	r, err := l.rack.Resource(l, l.app(), api.ResourceName(l.r.PathValue("resource")))
+	if err != nil {
+		return nil, err
+	}
+	records, err1 := l.rack.VolumeRecords(l, l.app())
+	backups, err2 := l.rack.Backups(l, l.app())
+	services, err3 := l.rack.Services(l, l.app())
+	wrong, err4 := l.wrong(l.app())
+	if err := firstError(err1, err2, err3, err4); err != nil {
+		return nil, err
+	}
+	data := databasePage{databaseRow: databaseOf(&r, records, backups, nil), App: l.app(), Deploys: l.deploys(),
+		Variable: links.Prefix(string(r.Name)) + "_URL", Host: fmt.Sprintf("%s:%d", r.Service, r.Port)}
+	data.State = cmp.Or(wrong.Of(api.TroubleDatabase, string(r.Name)), data.State)
+	if at, err := url.Parse(r.URL); err == nil && at.Host != "" {
+		data.Host, data.User, data.Database = at.Host, at.User.Username(), strings.TrimPrefix(at.Path, "/")
+	} else if r.Service == "" {
+		data.Host = ""
+	}
+	if i := strings.LastIndexAny(r.Image, ":/"); i >= 0 && r.Image[i] == ':' {
+		data.Version = r.Image[i+1:]
+	}
+	for i := range services {
+		if slices.Contains(services[i].Uses, r.Name) {
+			data.Users = append(data.Users, services[i].Name)
+		}
+	}
+	data.Usage, data.Late = l.usage(r)
+	busy := slices.ContainsFunc(data.Backups, func(b api.Backup) bool { return b.Status == api.BackupRunning }) ||
+		data.Record != nil && data.Record.Restoring()
+	return &page{Title: fmt.Sprintf("%s of %s", r.Name, l.app()), Tab: "data", Busy: busy,
+		Parts: []part{{ID: "database", Data: data}, {ID: "database-backups", Data: data}}}, nil
+}
+
+// usage measures a database once for each visit of its page. That runs a command in it, which the audit log records.
+func (l *call) usage(r api.ResourceInfo) (usage *api.ResourceUsage, late bool) {
+	if known, ok := l.slow.value.(*api.ResourceUsage); ok && known != nil && l.slow.key == string(r.Process) {
+		return known, false
+	}
+	if !l.streams() && l.query("wait") == "" {
+		return nil, r.Process != ""
+	}
+	usage, err := slowly(l, string(r.Process), func(ctx context.Context) (*api.ResourceUsage, error) {
+		return l.rack.Usage(ctx, l.app(), r)
+	})
+	return usage, errors.Is(err, errLate)
+}
+
+// askShowURL shows the URL of a database, with its password.
+func askShowURL(l *call) (*form, error) {
+	name := api.ResourceName(l.query("resource"))
+	return &form{
+		Title: "Show the URL of " + string(name), Label: "Show", Back: l.at("databases/" + url.PathEscape(string(name))),
+		Tab: "data", Says: "It has the password, and works inside the rack.", Command: l.command("resources url %s", name),
+		do: func() (outcome, error) {
+			r, err := l.rack.Resource(l, l.app(), name)
+			if err == nil && r.URL == "" {
+				err = api.Errorf(api.CodeDenied, "resource %s is %s, and you may not see its URL", r.Name, r.Status)
+			}
+			return outcome{Title: "URL of " + string(name), Values: []secret{{"URL", r.URL}},
+				Says: "To reach it from your computer: " + l.command("resources proxy %s", name)}, err
+		},
+	}, nil
+}

@@ -1,0 +1,222 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/manifest"
+)
+
+// showNewApp shows the ways to an app.
+func showNewApp(l *call) (*page, error) {
+	return &page{Title: "New app", Tab: "new", Still: true, Parts: []part{{ID: "new"}}}, l.may(api.RoleDeployer)
+}
+
+// newAppForm completes a form that creates an app. The name comes first, and the fields that few need last.
+func (l *call) newAppForm(f *form, name string) *form {
+	own := field{Name: "name", Label: "Name", Required: true, Hint: "shop", Value: name,
+		Help: "Lower-case letters, digits and hyphens. It becomes a part of its address."}
+	f.Fields = slices.Concat([]field{own}, teamField(l), f.Fields)
+	f.Label, f.Back, f.Tab = cmp.Or(f.Label, "Deploy"), Path+"new", "new"
+	return f
+}
+
+// databaseTypes are the choices of a database, the usual ones first.
+var databaseTypes = []option{{"postgres", "Postgres"}, {"mysql", "MySQL"}, {"mariadb", "MariaDB"}, {"redis", "Redis"},
+	{"valkey", "Valkey"}, {"postgis", "PostGIS"}, {"memcached", "Memcached"}}
+
+// databaseField asks for the database of a new app, which may not start without it.
+var databaseField = field{Name: "database", Label: "Database", Kind: "choice",
+	Options: slices.Concat([]option{{"", "None"}}, databaseTypes[:4]),
+	Help:    "The app gets its URL as DATABASE_URL or REDIS_URL. A manifest in the source says this itself."}
+
+// firstChanges returns what a form adds to a manifest that the rack is to make.
+func (l *call) firstChanges() (changes []api.ManifestChange, err error) {
+	if kind := l.field("database"); kind != "" {
+		changes = append(changes, api.ManifestChange{Kind: api.AddResource, Type: kind})
+	}
+	if l.field("port") == "" {
+		return changes, nil
+	}
+	port, err := l.whole("port", "the port")
+	return append(changes, api.ManifestChange{Kind: api.SetPort, Port: port}), err
+}
+
+// newApp creates the app of a form with its variables, and lets fill give it something to run. If that is refused, the
+// app goes again.
+func (l *call) newApp(fill func(app api.AppName) error) (outcome, error) {
+	app := api.AppName(l.field("name"))
+	set, notes, err := l.pasted("variables")
+	if err = firstError(api.CheckName("app", string(app)), err); err == nil {
+		err = l.createApp(app)
+	}
+	if err != nil {
+		return outcome{}, err
+	}
+	if len(set) > 0 {
+		_, err = l.rack.SetEnv(l, app, client.EnvChange{Set: set})
+	}
+	if err == nil {
+		err = fill(app)
+	}
+	if err != nil && !unsure(err) {
+		_ = l.rack.DeleteApp(l, app) // the first error is more useful
+	}
+	says := append([]string{"Created " + string(app) + "."}, notes...)
+	return outcome{To: appPath(app, ""), Says: strings.Join(says, " ")}, err
+}
+
+func askNewUpload(l *call) (*form, error) {
+	return l.uploadForm(&form{Title: "New app from an upload", Command: "slipway deploy -a NAME",
+		Says:   "The rack builds your source and deploys it. Without a source, the app is empty.",
+		Fields: slices.Concat(uploadFields, []field{databaseField, variablesField, portField, fileField})}), nil
+}
+
+func askNewCompose(l *call) (*form, error) {
+	pasted := composeField
+	pasted.Required = true
+	return l.uploadForm(&form{Title: "New app from a Compose file", Command: "slipway deploy -a NAME",
+		Says:   "The rack turns it into a manifest, which you can then edit under Settings.",
+		Fields: []field{pasted, variablesField}}), nil
+}
+
+func (l *call) uploadForm(f *form) *form {
+	f.Upload = true
+	f.do = func() (outcome, error) {
+		app := api.AppName(l.field("name"))
+		if err := api.CheckName("app", string(app)); err != nil {
+			return outcome{}, err
+		}
+		d := deploy{call: l, form: f, name: app, release: api.ReleaseInfo{ID: noRelease}, create: true}
+		return d.run()
+	}
+	return l.newAppForm(f, "")
+}
+
+func askNewImage(l *call) (*form, error) {
+	port := field{Name: "port", Label: "Port", Kind: "number", Required: true,
+		Help: "The one on which the image listens. 0 if it takes no requests."}
+	return l.newAppForm(&form{
+		Title: "New app from an image", Command: "slipway deploy --image IMAGE --port PORT -a NAME",
+		Fields: []field{{Name: "image", Label: "Image", Required: true, Hint: "nginx:1.29"}, port, databaseField,
+			variablesField},
+		do: func() (outcome, error) {
+			changes, err := l.firstChanges()
+			if err != nil {
+				return outcome{}, err
+			}
+			image := api.ManifestChange{Kind: api.SetImage, Image: l.field("image")}
+			return l.newApp(func(app api.AppName) error {
+				_, err := l.rack.ChangeManifest(l, app, append(changes, image)...)
+				return err
+			})
+		},
+	}, ""), nil
+}
+
+func askNewDatabase(l *call) (*form, error) {
+	return l.newAppForm(&form{
+		Title: "New database", Label: "Create", Command: "slipway rack resources create TYPE --name NAME",
+		Says:   "It is an app of its own, which several apps can use. To give one app a database, open its page Data.",
+		Fields: []field{{Name: "type", Label: "Type", Kind: "choice", Options: databaseTypes, Value: "postgres"}},
+		do: func() (outcome, error) {
+			text, err := manifest.Alone(api.ResourceName(l.field("name")), l.field("type"), nil)
+			if err != nil {
+				return outcome{}, err
+			}
+			return l.newApp(func(app api.AppName) error {
+				_, err := l.rack.ChangeShared(l, app, text)
+				return err
+			})
+		},
+	}, ""), nil
+}
+
+// repositoriesPage is the data of the page on which a user chooses a repository.
+type repositoriesPage struct {
+	Hosts         []api.GitHost
+	Host          string
+	Repositories  []api.GitRepository
+	More          int
+	Find, Problem string
+	Admin         bool
+}
+
+// showRepositories lists the repositories of a git host. An admin of a rack without one gets the form for that.
+func showRepositories(l *call) (*page, error) {
+	if err := l.may(api.RoleDeployer); err != nil {
+		return nil, err
+	}
+	hosts, err := l.rack.GitHosts(l)
+	if err != nil {
+		return nil, err
+	}
+	if len(hosts) == 0 && l.admin() {
+		f, err := askAddGitHost(l)
+		f.To, f.Number = Path+"new/host", formNumber()
+		return &page{Title: f.Title, Tab: "new", Still: true, Parts: []part{{ID: "ask", Data: f}}}, err
+	}
+	data := repositoriesPage{Hosts: hosts, Find: l.query("find"), Admin: l.admin()}
+	if len(hosts) > 0 {
+		data.Host = cmp.Or(l.query("host"), hosts[0].Name)
+		all, err := l.rack.Repositories(l, data.Host)
+		if err != nil { // its name can still be typed
+			data.Problem = err.Error()
+		}
+		data.Repositories, data.More = first(slices.DeleteFunc(all, func(r api.GitRepository) bool {
+			return !strings.Contains(strings.ToLower(r.Name), strings.ToLower(data.Find))
+		}), rowsShown)
+	}
+	return &page{Title: "Choose a repository", Tab: "new", Still: true,
+		Parts: []part{{ID: "repositories", Data: data}}}, nil
+}
+
+func askNewRepository(l *call) (*form, error) {
+	host := l.query("host")
+	repo, err := l.rack.Repository(l, host, l.query("repository"))
+	if err != nil {
+		return nil, err
+	}
+	f := l.newAppForm(&form{
+		Title: "New app from " + repo.Name, Command: fmt.Sprintf("slipway git connect %s -a NAME", repo.Name),
+		Says: "The rack deploys the branch now, and then each push to it.",
+		Fields: []field{
+			{Name: "branch", Label: "Branch", Kind: "select", Options: options(repo.Branches...), Value: repo.Default},
+			databaseField, variablesField, portField,
+			{Name: "dir", Label: "Directory of the app", More: true, Help: "Empty for the root."}, fileField,
+		},
+	}, appNameOf(repo.Name))
+	f.Back = Path + "new/repository?" + url.Values{"host": {host}}.Encode()
+	f.do = func() (outcome, error) {
+		changes, err := l.firstChanges()
+		if err != nil {
+			return outcome{}, err
+		}
+		return l.newApp(func(app api.AppName) (err error) {
+			if len(changes) > 0 {
+				_, err = l.rack.ChangeManifest(l, app, changes...)
+			}
+			if err == nil {
+				_, err = l.rack.ConnectGit(l, app, api.GitSettings{Host: host, Repository: repo.Name,
+					Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("file")})
+			}
+			return err
+		})
+	}
+	return f, nil
+}
+
+// appNameOf proposes a name for the app of a repository; "" if that has none that fits.
+func appNameOf(repository string) string {
+	name := strings.Trim(strings.NewReplacer("_", "-", ".", "-").Replace(strings.ToLower(path.Base(repository))), "-")
+	if api.CheckName("app", name) != nil {
+		return ""
+	}
+	return name
+}
