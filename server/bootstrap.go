@@ -187,7 +187,7 @@ func (s *Server) reconfigure(ctx context.Context, rack state.Rack) error {
 		}
 	}
 	next := rack
-	if s.cfg.Domain != "" {
+	if s.cfg.Domain != "" && !rack.DomainSet {
 		next.Domain = s.cfg.Domain
 	}
 	if s.cfg.HTTPPort != 0 {

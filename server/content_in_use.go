@@ -17,6 +17,11 @@ func sourcesInUse(v *state.View) map[string]bool {
 			keep[b.Source] = true
 			break
 		}
+		if r, ok := v.Release(a.Release); ok && a.Held != nil { // a change of its manifest builds that again
+			if b, ok := v.Build(r.Build); ok {
+				keep[b.Source] = true
+			}
+		}
 	}
 	for b := range v.AllBackups() {
 		keep[b.Digest] = true
@@ -37,9 +42,14 @@ func imagesInUse(v *state.View, repo string) map[string]bool {
 		return nil
 	}
 	keep := map[string]bool{}
-	for b := range v.Builds(api.AppName(repo)) {
-		for _, image := range b.Images {
-			keep[image.Digest] = true
+	for a := range v.Apps() {
+		if string(a.Name) != repo && (a.Rename == nil || string(a.Rename.To) != repo) {
+			continue
+		}
+		for b := range v.Builds(a.Name) {
+			for _, image := range b.Images {
+				keep[image.Digest] = true
+			}
 		}
 	}
 	for d := range v.DeletedAppsNamed(api.AppName(repo)) { // a deleted app may be restored

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -74,8 +76,14 @@ type Config struct {
 	AllowPrivileged bool
 	// Resolver is the address of the DNS server that says where the domains of apps lead; "" asks the one of the machine.
 	Resolver string
+	// LookUp takes the place of that server for the lists of domains, in tests without a network.
+	LookUp domains.Resolver
 	// PoolPrograms is the directory with the programs that may create machines for pools; "" allows none.
 	PoolPrograms string
+	// Manual has the pages of the manual for the console; nil for none.
+	Manual fs.FS
+	// StorePrograms is the directory with the programs that read secret stores; "" allows none.
+	StorePrograms string
 	// KMSKey is the key of KMS that encrypts the keyring on the disk: an ARN, an alias, or kms.None. "" leaves the
 	// keyring as it is.
 	KMSKey string
@@ -260,7 +268,7 @@ func (s *Server) openServices() (err error) {
 		Callers: callers{}, As: actAs, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
 		Version: s.cfg.Version, AllowPrivileged: s.cfg.AllowPrivileged, Servers: s.store.Servers, Members: s,
 		SpreadImage: s.spreadImage, CopyImage: images{s.registry}.copy, Backup: s.Backup,
-		ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,
+		ReadStore: s.readStore, ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
 		Balancers: s.dispatch.Balancers, Canaries: s.canaries,
 		Archives:         s.archives,
@@ -273,7 +281,7 @@ func (s *Server) openServices() (err error) {
 		AWSNumber:        s.aws().Number,
 		AWSValues:        s.aws().Values,
 		TestChannel:      s.testChannel,
-		Resolver:         domains.NewResolver(s.cfg.Resolver),
+		Resolver:         cmp.Or(s.cfg.LookUp, domains.NewResolver(s.cfg.Resolver)),
 		DialGit:          s.cfg.DialGit,
 		HintGit:          func(host string, repository int64) { s.git.Hint(host, repository) },
 	})

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"slipway/api/machine"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/console"
 	"slipway/server/convox"
@@ -95,8 +96,13 @@ func (s *Server) routes() http.Handler {
 		}
 		fmt.Fprintln(w, "ok")
 	})
+	mux.HandleFunc("GET "+console.SchemaPath, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/schema+json")
+		_, _ = w.Write(manifest.Schema()) // fails only if the client has left
+	})
 	mux.Handle(console.Path, console.New(console.Config{Conn: s.selfConn, Now: time.Now,
-		Log: s.cfg.Log.With("part", "console"), Read: s.cfg.ReadUpload, Uploads: filepath.Join(s.cfg.Dir, "console")}))
+		Log: s.cfg.Log.With("part", "console"), Read: s.cfg.ReadUpload, Uploads: filepath.Join(s.cfg.Dir, "console"),
+		Manual: s.cfg.Manual}))
 	mux.Handle("POST "+git.HookPath, s.git.Hooks(s.passHint))
 	mux.Handle("/", convox.New(convox.Config{
 		Conn: s.selfConn, Sources: sourceFiles{s.sources, s}, Now: time.Now, Log: s.cfg.Log.With("part", "rest"),

@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipwayd/upload"
+	"slipway/docs"
 	"slipway/server"
 	"slipway/server/capacity/pools"
 	"slipway/server/cloud/kms"
@@ -39,7 +40,7 @@ type serverFlags struct {
 	log                                  string
 	certificates                         time.Duration
 	resolver                             string
-	poolPrograms                         string
+	poolPrograms, storePrograms          string
 	kmsKey                               string
 	releases, releaseDays                int
 }
@@ -72,6 +73,8 @@ func (f *serverFlags) registerCluster(cmd *cobra.Command) {
 		"accept manifests with privileged services; the nodes that run them need this flag too")
 	cmd.Flags().StringVar(&f.poolPrograms, "pool-programs", pools.ProgramsDefault,
 		"directory with the programs that may create machines for pools; empty allows none")
+	cmd.Flags().StringVar(&f.storePrograms, "store-programs", server.StoreProgramsDefault,
+		"directory with the programs that read secret stores; empty allows none")
 	cmd.Flags().StringVar(&f.kmsKey, "kms-key", "",
 		`ARN or alias of a KMS key of AWS that encrypts the keyring on the disk of this server; "none" decrypts it again; if empty, the keyring stays as it is`)
 	cmd.Flags().BoolVar(&f.bootstrap, "bootstrap", false, "create a new rack in an empty data directory")
@@ -212,7 +215,8 @@ func (f *serverFlags) config(log *slog.Logger) server.Config {
 		Network: f.network, GRPCAddr: f.grpcAddr, HTTPAddr: f.httpAddr, RaftAddr: f.raftAddr,
 		GossipAddr: f.gossip, Version: version,
 		CertificateLife: f.certificates, AllowPrivileged: f.privileged, Resolver: f.resolver,
-		PoolPrograms: f.poolPrograms, KMSKey: f.kmsKey, Log: log, Died: exitNow, ReadUpload: upload.Read,
+		PoolPrograms: f.poolPrograms, StorePrograms: f.storePrograms, Manual: docs.Manual,
+		KMSKey: f.kmsKey, Log: log, Died: exitNow, ReadUpload: upload.Read,
 		Releases: steps.ReleaseLimits{Count: f.releases, Age: time.Duration(f.releaseDays) * 24 * time.Hour},
 	}
 }

@@ -85,6 +85,11 @@ func rules() map[string]rule {
 		control + "ExpireApp":          deploy,
 		control + "GetNetwork":         {right: RightRead, allApps: true},
 		control + "CloseNetwork":       admin,
+		control + "StopApp":            deploy,
+		control + "StartApp":           deploy,
+		control + "RenameApp":          deploy, // and the right to create the new name, see there
+		control + "GetManifest":        read,
+		control + "ChangeManifest":     deploy,
 		control + "PauseApp":           deploy,
 		control + "ResumeApp":          deploy,
 		control + "CancelDeployment":   deploy,
@@ -225,15 +230,16 @@ func runRules() map[string]rule {
 		control + "TestChannel":   {right: RightDeploy, extraRight: rackRight},
 		control + "Silence":       {right: RightDeploy, extraRight: rackRight},
 
-		control + "ListGitHosts":   deploy,
-		control + "PutGitHost":     admin,
-		control + "RemoveGitHost":  admin,
-		control + "ListGit":        {right: RightRead, allApps: true},
-		control + "ConnectGit":     deploy, // and a repository that the host allows, see there
-		control + "DisconnectGit":  deploy,
-		control + "DeployGit":      deploy,
-		control + "SetPreviews":    deploy,
-		control + "ApprovePreview": deploy,
+		control + "ListRepositories": deploy,
+		control + "ListGitHosts":     deploy,
+		control + "PutGitHost":       admin,
+		control + "RemoveGitHost":    admin,
+		control + "ListGit":          {right: RightRead, allApps: true},
+		control + "ConnectGit":       deploy, // and a repository that the host allows, see there
+		control + "DisconnectGit":    deploy,
+		control + "DeployGit":        deploy,
+		control + "SetPreviews":      deploy,
+		control + "ApprovePreview":   deploy,
 
 		control + "ListTimers": read,
 		control + "SetTimer":   deploy,
@@ -309,7 +315,14 @@ func machineRules() map[string]rule {
 		control + "DeleteToken":     admin,
 		control + "RotateJoinToken": {right: RightAdmin, static: true},
 
+		control + "Invite": {right: RightAdmin, static: true},
+
+		control + "ListSharedVariables":  read,
+		control + "PutSharedVariable":    {right: RightDeploy}, // for a team of the caller, see there
+		control + "RemoveSharedVariable": {right: RightDeploy},
+
 		control + "PublishConsole": admin,
+		control + "SetRackDomain":  admin,
 
 		control + "GetCaller":   read,
 		control + "OpenConsole": read,

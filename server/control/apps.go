@@ -126,15 +126,22 @@ func serviceOf(t *api.Trouble) (api.ServiceName, bool) {
 // appStatus returns the status of an app as users see it.
 func appStatus(v *state.View, a *api.App) string {
 	d, deployed := v.Deployment(a.Deployment)
+	active, _ := v.Release(a.Release)
 	switch {
 	case a.Deleting:
 		return "deleting"
+	case a.Rename != nil:
+		return "renaming"
 	case deployed && d.Status == api.DeployRunning:
 		return "updating"
 	case deployed && d.Status == api.DeployRollingBack:
 		return "rolling-back"
+	case active != nil && active.Stopped:
+		return "stopped"
 	case a.Release != "":
 		return "running"
+	case openBuild(v, a.Name) != nil:
+		return "building"
 	case deployed && d.Status == api.DeployFailed:
 		return "failed"
 	}

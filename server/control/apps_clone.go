@@ -51,6 +51,9 @@ func (s *Server) newClone(
 		Confined: origin.Confined || r.GetConfined()}
 	app.Expires, err = s.expiry(v, r.GetExpires())
 	release, _ = v.Release(origin.Release)
+	if held := origin.Held; held != nil && release != nil {
+		app.Held = &api.Held{Manifest: release.Manifest, Files: held.Files, Settled: true}
+	}
 	switch {
 	case err != nil:
 	case release == nil || release.Build == "":

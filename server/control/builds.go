@@ -91,7 +91,11 @@ func (s *Server) createBuild(
 		return nil, pb.Error(err)
 	}
 	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
-	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build}); err != nil {
+	held, err := heldOf(v, r)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build, Held: held}); err != nil {
 		return nil, pb.Error(err)
 	}
 	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(build.ID)})
@@ -175,10 +179,17 @@ func (s *Server) newBuild(
 	if env, err = s.generate(a.Name, r.GetManifest(), env, nil); err != nil {
 		return nil, err
 	}
+	shared, err := s.withShared(v, a.Name, env)
+	if err != nil {
+		return nil, err
+	}
 	m, err := manifest.Load(r.GetManifest(),
-		s.optionsFor(a.Name, manifest.Options{Env: env, SkipRequired: of.lenient, Files: of.files}))
+		s.optionsFor(a.Name, manifest.Options{Env: shared.env, SkipRequired: of.lenient, Files: of.files}))
+	if err == nil && !of.lenient && of.moves == "" { // these repeat a manifest that has run
+		err = m.CheckSlips()
+	}
 	if err == nil {
-		err = cmp.Or(checkOrigins(v, a.Name, m, env), checkTypes(v, a, m, env), s.checkAlerts(m))
+		err = cmp.Or(checkOrigins(v, a.Name, m, shared.env), checkTypes(v, a, m, shared.env), s.checkAlerts(m))
 	}
 	if err != nil {
 		return nil, err
@@ -199,7 +210,7 @@ func (s *Server) newBuild(
 	if err := s.checkSize(build, env, of); err != nil {
 		return nil, err
 	}
-	return build, s.secrets.SealBuild(build, api.BuildSecrets{Env: env, Files: of.files})
+	return build, s.secrets.SealBuild(build, api.BuildSecrets{Env: shared.env, Files: of.files})
 }
 
 // checkSize returns an error if the release of a build would be too large for the log. The user should know before the
@@ -286,6 +297,16 @@ func buildInfo(v *state.View, b *api.Build) api.BuildInfo {
 		Created: b.Created, Started: b.Started, Ended: b.Ended, Process: b.Process, Images: b.Images, Failure: b.Failure,
 		Proposal: b.Proposal, Project: b.Project,
 	}
+}
+
+// openBuild returns the newest build of the source of an app that has not ended; nil if there is none.
+func openBuild(v *state.View, app api.AppName) *api.Build {
+	for b := range v.SourceBuilds(app) {
+		if !b.Status.Ended() {
+			return b
+		}
+	}
+	return nil
 }
 
 // buildWaitingReason returns why a build has no node yet, or "" if it does not wait for one.

@@ -167,6 +167,8 @@ type Config struct {
 	SpreadImage func(ctx context.Context, app api.AppName, digest string) error
 	// CopyImage gives an app an image of another one, with the same digest. It is nil if there is no registry.
 	CopyImage func(ctx context.Context, image api.Image, to api.AppName) error
+	// ReadStore reads a value in a secret store; nil reads none.
+	ReadStore func(context.Context, api.StoreReference) (string, error)
 	// ImageVolumes returns the paths that an image declares with VOLUME. It may be nil.
 	ImageVolumes func(ctx context.Context, image api.Image) ([]string, error)
 	// Images is the registry of the rack, or nil if there is none.

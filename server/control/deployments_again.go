@@ -125,3 +125,51 @@ func (s *Server) releaseAgain(
 	}
 	return &release, s.checkDeployable(&release)
 }
+
+// compileAgain returns a new release with the build and the environment of an old one. Unlike that of releaseAgain, it
+// has what the rack gives an app now: shared values, its URLs, and processes.
+func (s *Server) compileAgain(old *api.Release, req request, description string) (*api.Release, error) {
+	env, err := s.releaseEnv(old)
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.compile(release{
+		id: req.ids.Release(), app: old.App, build: old.Build, manifest: old.Manifest, author: req.actor,
+		description: description,
+	}, env)
+	if err != nil {
+		return nil, err
+	}
+	return r, s.checkDeployable(r)
+}
+
+// carryPending keeps what waits for a deployment, after a request has made a release from the active one. The release
+// that was the newest becomes so again; or the next change would begin without its variables and its build.
+func (s *Server) carryPending(ctx context.Context, req request, active, id api.ReleaseID) error {
+	v := s.cfg.Store.View()
+	made, ok := v.Release(id)
+	from, known := v.Release(active)
+	if !ok || !known {
+		return nil
+	}
+	pending := before(v, made)
+	newest, _ := newestRelease(v, made.App)
+	if pending.Number <= from.Number || newest.ID != made.ID || pending.Stopped {
+		return nil
+	}
+	env, err := s.releaseEnv(pending)
+	if err != nil {
+		return err
+	}
+	if was, err := s.releaseEnv(from); err != nil || pending.Build == from.Build && maps.Equal(was, env) {
+		return err
+	}
+	again, err := s.compile(release{
+		id: rebasedID(made.ID), app: made.App, build: pending.Build, manifest: pending.Manifest, author: pending.Author,
+		description: fmt.Sprintf("v%d again, which is not live", pending.Number), lenient: true,
+	}, env)
+	if err == nil {
+		_, err = s.propose(ctx, req, "carry", state.CreateRelease{Release: *again, Base: &made.ID})
+	}
+	return err
+}

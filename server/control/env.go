@@ -53,6 +53,9 @@ func (s *Server) SetEnv(ctx context.Context, r *pb.SetEnvRequest) (*pb.Document,
 	if err := s.readReferences(ctx, r, req); err != nil {
 		return nil, pb.Error(err)
 	}
+	if err := s.readStores(ctx, r, req); err != nil {
+		return nil, pb.Error(err)
+	}
 	var info api.ReleaseInfo
 	err := s.retryConflicts(ctx, func(try string) (overtaken bool, err error) {
 		info, overtaken, err = s.setEnv(ctx, r, req, id, "release/"+try)
@@ -169,8 +172,14 @@ func envDescription(old, env map[string]string) string {
 	return strings.TrimSpace("env " + strings.Join(parts, " "))
 }
 
-// releaseEnv returns the environment of a release.
+// releaseEnv returns the environment of a release as it was set, for users and for the next release.
 func (s *Server) releaseEnv(r *api.Release) (map[string]string, error) {
+	secrets, err := s.secrets.Release(r)
+	return secrets.Written(), err
+}
+
+// releaseValues is releaseEnv with shared values in the place of their references.
+func (s *Server) releaseValues(r *api.Release) (map[string]string, error) {
 	secrets, err := s.secrets.Release(r)
 	return secrets.Env, err
 }

@@ -104,7 +104,7 @@ func (s *Server) existingRelease(
 	if next.unchanged {
 		like, _ = targetRelease(v, a)
 	}
-	if like == nil || like.ID == "" || like.Build != next.release.build {
+	if like == nil || like.ID == "" || like.Build != next.release.build || len(v.NewerShared(a, like.ID)) > 0 {
 		return nil, false, nil
 	}
 	if like.ID == next.parent { // whose environment is decrypted already

@@ -75,6 +75,7 @@ func (q *Inspector) service(app, service string) (api.ServiceKey, error) {
 	}
 	if _, ok := currentRelease(q.View, a); ok || len(known) == 0 {
 		_, _, err := findService(q.View, a, service)
+		k.Service = api.ServiceName(serviceName(q.View, a, service))
 		return k, err
 	}
 	return k, api.NotFoundSee("service", service, known, "slipway services -a "+app)
@@ -113,7 +114,7 @@ func (s *Server) inspector(v *state.View) *Inspector {
 			if !ok {
 				return nil, nil
 			}
-			return s.releaseEnv(newest)
+			return s.releaseValues(newest)
 		},
 	}
 }

@@ -248,6 +248,8 @@ type Commit struct {
 	// Set are variables that the app must get for it, and Authors the e-mail addresses in the commit.
 	Set     map[string]string
 	Authors []string
+	// Held is set if the commit has no manifest.
+	Held *api.Held
 }
 
 // Earlier returns the manifest and the variables of the newest release of an app.
@@ -267,6 +269,13 @@ func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c Commit) (er
 		Description: fmt.Sprintf("%.100s %.10s %s", run.Branch, run.Commit, run.Title),
 		Options:     pb.Marshal(api.BuildOptions{Promote: true}),
 		Project:     pb.Marshal(connectedProject(s.cfg.Store.View(), run.App))}
+	if held := c.Held; held != nil && run.Pull != 0 { // a preview has a version of its own
+		info, _ := s.Manifest(run.Target) // without the app, there is no build
+		held.Revision = cmp.Or(info.Held, &api.Held{}).Revision
+	}
+	if c.Held != nil {
+		r.Held = pb.Marshal(c.Held)
+	}
 	if c.Source != nil {
 		if r.Source, _, err = s.cfg.Objects.Put(ctx, c.Source, s.cfg.SourceMax); err != nil {
 			return err

@@ -144,3 +144,64 @@ func (s *Server) hint(host string, repository int64) {
 		s.cfg.HintGit(host, repository)
 	}
 }
+
+// ListRepositories lists the repositories at a host that the caller may connect, or one of them with its branches.
+func (s *Server) ListRepositories(ctx context.Context, r *pb.ListRepositoriesRequest) (*pb.Documents, error) {
+	return documents(s.listRepositories(ctx, r))
+}
+
+func (s *Server) listRepositories(ctx context.Context, r *pb.ListRepositoriesRequest) ([]api.GitRepository, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	set := api.GitSettings{Host: r.GetHost(), Repository: r.GetRepository()}
+	h, err := hostOf(v, &set)
+	if err != nil {
+		return nil, err
+	}
+	hidden := func(repo api.GitRepository) bool { return !s.mayList(ctx, v, h, repo.Name) }
+	client, err := s.openGitHost(h)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	if set.Repository == "" {
+		all, err := client.Repositories(ctx)
+		if err != nil {
+			return nil, hostError(h, "the list of repositories", err)
+		}
+		return slices.DeleteFunc(all, hidden), nil
+	}
+	if err := githosts.CheckName(set.Repository); err != nil {
+		return nil, err
+	}
+	one := api.GitRepository{Name: set.Repository}
+	if !hidden(one) {
+		if one, err = client.Repository(0, set.Repository).WithBranches(ctx); err != nil {
+			return nil, hostError(h, set.Repository, err)
+		}
+	}
+	if hidden(one) {
+		return nil, api.Errorf(api.CodeDenied, "git host %s does not allow %s; ask an admin to allow it: "+
+			"slipway git hosts allow %[1]s %[2]s", h.Name, set.Repository)
+	}
+	return []api.GitRepository{one}, nil
+}
+
+// mayList reports whether the caller could connect one of its apps to a repository.
+func (s *Server) mayList(ctx context.Context, v *state.View, h *state.GitHost, repository string) bool {
+	t, limited := s.limitedToken(ctx, v)
+	if !limited {
+		return s.cfg.Callers.IsAdmin(ctx) || slices.ContainsFunc(h.Allow, func(rule string) bool {
+			repositories, _, _ := strings.Cut(rule, "=")
+			return mayConnect(&state.GitHost{GitHost: api.GitHost{Allow: []string{repositories}}}, repository, &api.App{})
+		})
+	}
+	return slices.ContainsFunc(t.Teams, func(team api.TeamName) bool {
+		return mayConnect(h, repository, &api.App{Team: team})
+	}) || slices.ContainsFunc(t.Apps, func(name api.AppName) bool {
+		a, ok := v.App(name)
+		return ok && v.Reaches(t, a) && mayConnect(h, repository, a)
+	})
+}

@@ -33,7 +33,7 @@ func (s *Server) runJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo,
 	}
 	asked, err := pb.Unmarshal[api.JobRequest](r.GetJob())
 	if err == nil {
-		err = checkJobRequest(&asked)
+		err = cmp.Or(checkJobRequest(&asked), checkStarted(v, a))
 	}
 	if err != nil {
 		return nil, err

@@ -49,6 +49,7 @@ func checkLogQuery(v *state.View, a *api.App, q *api.LogQuery) error {
 		q.Job = j.ID
 	}
 	if q.Service != "" {
+		q.Service = api.ServiceName(serviceName(v, a, string(q.Service)))
 		if _, _, err := findService(v, a, string(q.Service)); err != nil && !hadService(v, a.Name, string(q.Service)) {
 			return err
 		}

@@ -65,10 +65,14 @@ func (s *Server) openPass(ctx context.Context, p state.Pass, life time.Duration)
 	secret, hash := s.cfg.Callers.NewToken()
 	p.ID, p.Token, p.Created = hex.EncodeToString(hash), token, s.cfg.Now().UTC()
 	p.Expires = p.Created.Add(life)
-	if _, err := s.propose(ctx, s.request(ctx, ""), "pass", state.OpenPass{Pass: p, Link: with}); err != nil {
+	reply, cmd := &pb.PassReply{Secret: secret, Expires: p.Expires.UnixNano()}, state.OpenPass{Pass: p, Link: with}
+	if t, ok := v.Token(token); ok && !t.Invited.IsZero() {
+		reply.Token, cmd.Hash = s.cfg.Callers.NewToken()
+	}
+	if _, err := s.propose(ctx, s.request(ctx, ""), "pass", cmd); err != nil {
 		return nil, pb.Error(err)
 	}
-	return &pb.PassReply{Secret: secret, Expires: p.Expires.UnixNano()}, nil
+	return reply, nil
 }
 
 // SignOut ends the pass of the caller.

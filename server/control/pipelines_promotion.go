@@ -72,7 +72,7 @@ func (s *Server) promotedRelease(
 		return nil, nil, err
 	}
 	env := map[string]string{}
-	maps.Copy(env, newest.Env)
+	maps.Copy(env, newest.Written())
 	r, err := s.compile(release{id: req.ids.Release(), app: a.Name, build: b.ID, manifest: b.Manifest, author: p.Author,
 		description: p.Summary, images: b.Images, files: files, built: b.Services}, env)
 	if err != nil {

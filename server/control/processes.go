@@ -36,7 +36,7 @@ func (s *Server) ListProcesses(ctx context.Context, r *pb.ListProcessesRequest) 
 		if _, _, err := findService(v, a, r.GetService()); err != nil && r.GetService() != "" {
 			return nil, pb.Error(err)
 		}
-		processes = v.ProcessesOfApp(a.Name)
+		processes, r.Service = v.ProcessesOfApp(a.Name), serviceName(v, a, r.GetService())
 	}
 	out, commands, loads := []api.ProcessInfo{}, s.commands(ctx, v), s.loads()
 	for p := range processes {
@@ -130,6 +130,9 @@ func (s *Server) Run(ctx context.Context, r *pb.RunRequest) (*pb.Document, error
 
 // newRun checks a request and makes the record of a one-off.
 func (s *Server) newRun(v *state.View, a *api.App, r *pb.RunRequest, req request) (*api.Process, error) {
+	if err := checkStarted(v, a); err != nil {
+		return nil, err
+	}
 	release, ok := v.Release(a.Release)
 	if !ok && r.GetRelease() == "" {
 		return nil, api.Errorf(api.CodeConflict,

@@ -131,8 +131,9 @@ func (s *Server) checkVariables(ctx context.Context, v *state.View, a *api.App, 
 	if len(c.Set)+len(c.Unset) == 0 {
 		return api.Errorf(api.CodeInvalid, "name at least one variable")
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Values(c.Set)), managed.IsReference) {
-		return api.Errorf(api.CodeInvalid, "a reference to AWS cannot be proposed; a deployer can set it: slipway env set")
+	refers := func(value string) bool { return managed.IsReference(value) || api.IsShared(value) }
+	if slices.ContainsFunc(slices.Collect(maps.Values(c.Set)), refers) {
+		return api.Errorf(api.CodeInvalid, "a reference to AWS or to a shared value cannot be proposed; a deployer can set it: slipway env set")
 	}
 	names := map[string]string{}
 	if newest, ok := newestRelease(v, a.Name); ok {

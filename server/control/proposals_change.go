@@ -232,12 +232,12 @@ func (s *Server) describeOutline(v *state.View, a *api.App, p *state.Proposal, r
 	if !ok {
 		running = &api.Release{App: a.Name}
 	}
-	before, err := s.releaseEnv(running)
+	before, err := s.releaseValues(running)
 	variables := r
 	if active, ok := v.Release(a.Release); ok && p.Change.CodeOnly {
 		variables = active
 	}
-	after, err2 := s.releaseEnv(variables)
+	after, err2 := s.releaseValues(variables)
 	set, err3 := s.proposedValues(p)
 	if err := cmp.Or(err, err2, err3); err != nil {
 		return err

@@ -15,7 +15,7 @@ func (s *Server) GetRack(ctx context.Context, _ *pb.GetRackRequest) (*pb.Documen
 	}
 	rack := v.Rack()
 	info := api.RackInfo{
-		Name: rack.Name, Domain: rack.Domain, Status: "running", Version: s.cfg.Version,
+		Name: rack.Name, Domain: rack.Domain, FormerDomains: rack.Former, Status: "running", Version: s.cfg.Version,
 		Servers: s.cfg.Servers(), HTTPPort: rack.HTTPPort, HTTPSPort: rack.HTTPSPort,
 	}
 	if host := rack.ConsoleHost(); host != "" {

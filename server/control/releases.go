@@ -36,7 +36,13 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*pb.Docum
 		return nil, pb.Error(err)
 	}
 	info := releaseInfo(v, a, release)
-	info.Notes, err = s.releaseNotes(release)
+	if info.Notes, err = s.releaseNotes(release); err != nil || release.Manifest == "" {
+		return document(info, err)
+	}
+	read, err := s.summarize(release)
+	if err == nil {
+		info.Unused = read.Unused
+	}
 	return document(info, err)
 }
 
@@ -183,7 +189,7 @@ func findRelease(v *state.View, a *api.App, ref string) (*api.Release, error) {
 func releaseInfo(v *state.View, a *api.App, r *api.Release) api.ReleaseInfo {
 	info := api.ReleaseInfo{
 		ID: r.ID, Number: r.Number, Build: r.Build, Created: r.Created, Author: r.Author,
-		Description: r.Description, Manifest: r.Manifest, EnvNames: r.EnvNames,
+		Description: r.Description, Manifest: r.Manifest, EnvNames: r.EnvNames, Stopped: r.Stopped,
 	}
 	d, ok := v.Deployment(a.Deployment)
 	switch {

@@ -73,10 +73,15 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 	if err != nil {
 		return nil, err
 	}
+	shared, err := s.withShared(s.cfg.Store.View(), r.app, env)
+	if err != nil {
+		return nil, err
+	}
+	env = shared.env
 	secrets := api.ReleaseSecrets{Env: env}
 	out := &api.Release{
 		ID: r.id, App: r.app, Build: r.build, Author: r.author, Description: r.description,
-		Manifest: r.manifest, EnvNames: slices.Sorted(maps.Keys(env)),
+		Manifest: r.manifest, EnvNames: slices.Sorted(maps.Keys(env)), Shared: shared.versions,
 	}
 	if r.build != "" {
 		o := s.optionsFor(r.app, manifest.Options{Env: env, Files: r.files, Placeholders: true, URL: s.publicURL(r.app)})
@@ -127,6 +132,7 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 	if err := cmp.Or(s.checkLogins(s.cfg.Store.View(), out, secrets), s.inherit(out, &secrets)); err != nil {
 		return nil, err
 	}
+	secrets.References = shared.references
 	if err := s.sealRelease(out, secrets); err != nil {
 		return nil, err
 	}

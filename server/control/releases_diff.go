@@ -45,11 +45,11 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 		Services: diffServices(from.Services, to.Services),
 		Manifest: unified(from.Manifest, to.Manifest),
 	}
-	before, err := s.releaseEnv(from)
+	before, err := s.releaseValues(from)
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	after, err := s.releaseEnv(to)
+	after, err := s.releaseValues(to)
 	if err != nil {
 		return nil, pb.Error(err)
 	}

@@ -1,6 +1,7 @@
 package control_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -119,33 +120,31 @@ services:
 	}
 }
 
-// TestATypeInCapitalsIsRefused, unless the app runs with it already, or has a URL for the resource.
-func TestATypeInCapitalsIsRefused(t *testing.T) {
+// TestASlipOfThePenRefusesNewBuilds: an app that runs with one keeps running, and can still get variables.
+func TestASlipOfThePenRefusesNewBuilds(t *testing.T) {
 	const text = "resources:\n  db: {type: POSTGRES}\nservices:\n  web: {image: app}\n"
 	r, s := newRacingStore(t)
-	build := func(text string) error {
+	refused := func(text, want string) {
+		t.Helper()
 		_, err := s.CreateBuild(t.Context(), &pb.CreateBuildRequest{App: "shop", Manifest: text})
-		return err
+		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %q", text, err, want)
+		}
 	}
-	if err := build(text); err == nil || !strings.Contains(err.Error(), "write type: postgres") {
-		t.Errorf("a new app: %v", err)
-	}
-	r.apply(state.CreateRelease{Release: api.Release{
+	refused(text, `did you mean "postgres"`)
+	refused(strings.Replace(text, "POSTGRES", "postgresql", 1), `did you mean "postgres"`)
+	refused("services: {web: {image: app, intenal: true}}", `did you mean "internal"`)
+	refused("services: {web: {image: app, volume: [/data]}}", `did you mean "volumes"`)
+	refused("services: {web: {image: app, ownedBy: finance}}", "")
+
+	r.apply(state.CreateBuild{Build: api.Build{ID: "B", App: "shop", Manifest: text}})
+	r.apply(state.EndBuild{Build: "B", Release: &api.Release{
 		ID: "R1", App: "shop", Build: "B", Manifest: text, Services: []api.ServiceSpec{{Name: "web", Image: "app"}},
 	}})
 	r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
 	r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
-	if err := build(text); err != nil {
+	if err := set(s, t.Context(), "A", "1", ""); err != nil {
 		t.Errorf("an app that runs with it: %v", err)
 	}
-	other := strings.Replace(text, "db: {type: POSTGRES}", "cache: {type: Redis}", 1)
-	if err := build(other); err == nil || !strings.Contains(err.Error(), "write type: redis") {
-		t.Errorf("another resource: %v", err)
-	}
-	if err := set(s, t.Context(), "CACHE_URL", "redis://cache.example", ""); err != nil {
-		t.Fatal(err)
-	}
-	if err := build(other); err != nil {
-		t.Errorf("with a URL: %v", err)
-	}
+	refused(text, `did you mean "postgres"`)
 }

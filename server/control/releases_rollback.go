@@ -42,8 +42,12 @@ func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 func (s *Server) rolledBack(
 	v *state.View, a *api.App, old *api.Release, codeOnly bool, req request,
 ) (*api.Release, error) {
-	if !codeOnly {
-		return s.releaseAgain(old, req, fmt.Sprintf("rollback to %s (v%d)", old.ID, old.Number), old.Services)
+	description := fmt.Sprintf("rollback to %s (v%d)", old.ID, old.Number)
+	switch {
+	case !codeOnly && len(v.NewerShared(a, old.ID)) > 0: // shared values never go back
+		return s.compileAgain(old, req, description)
+	case !codeOnly:
+		return s.releaseAgain(old, req, description, old.Services)
 	}
 	active, ok := v.Release(a.Release)
 	if !ok {
@@ -61,7 +65,7 @@ func (s *Server) rolledBack(
 	}
 	r, err := s.compile(release{
 		id: req.ids.Release(), app: a.Name, build: old.Build, manifest: old.Manifest, author: req.actor, made: generated,
-		description: fmt.Sprintf("rollback to %s (v%d), with the variables of v%d", old.ID, old.Number, active.Number),
+		description: fmt.Sprintf("%s, with the variables of v%d", description, active.Number),
 	}, env)
 	if err != nil {
 		return nil, fmt.Errorf("the code of v%d is not valid with the variables of v%d, so nothing was changed: %w",

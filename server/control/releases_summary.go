@@ -17,6 +17,7 @@ type manifestSummary struct {
 	Commands map[api.ServiceName]string // as written in the manifest
 	Notes    []string                   // what it asks for and the rack does not support
 	Unlinked []string                   // resources that its services use but cannot find
+	Unused   []string                   // variables that no service gets
 }
 
 // summaryCache has the summaries of releases. A release never changes, so it is read once. The cache is not part of the
@@ -55,7 +56,7 @@ func (s *Server) summarize(r *api.Release) (*manifestSummary, error) {
 	if known, ok := s.summaries.get(r.ID); ok {
 		return known, nil
 	}
-	env, err := s.releaseEnv(r)
+	env, err := s.releaseValues(r)
 	if err != nil {
 		return nil, err
 	}
@@ -73,6 +74,7 @@ func (s *Server) summarize(r *api.Release) (*manifestSummary, error) {
 		m, err = manifest.Load(r.Manifest, o)
 	}
 	if err == nil {
+		out.Unused = m.Unused()
 		out.Commands, out.Notes, out.Unlinked = commandsOf(m),
 			slices.Concat(notesOf(m), idleTimers(m, r.Timers), unsupportedFeatures(m, r.Services)), m.Unlinked()
 	}

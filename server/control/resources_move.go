@@ -204,7 +204,7 @@ func (s *Server) movePrograms(m *move) error {
 
 // retyped returns the manifest with the type after the move, and the options that AWS gets then.
 func (s *Server) retyped(m *move) (text string, options map[string]string, err error) {
-	env, err := s.releaseEnv(m.now)
+	env, err := s.releaseValues(m.now)
 	if err != nil {
 		return "", nil, err
 	}

@@ -126,7 +126,7 @@ func (s *Server) appsWith(v *state.View, r *api.VolumeRecord, logins *api.Logins
 			if release == nil {
 				continue
 			}
-			env, err := s.releaseEnv(release)
+			env, err := s.releaseValues(release)
 			if err != nil {
 				return nil, err
 			}

@@ -103,7 +103,7 @@ func placeHeld(c *state.Cloud, a *api.App, spec *api.ServiceSpec) *state.Managed
 
 // stoppedForMove reports whether a move has stopped all services of a release.
 func stoppedForMove(r *api.Release) bool {
-	return slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return s.Scale.Stopped })
+	return !r.Stopped && slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return s.Scale.Stopped })
 }
 
 // movingResource completes the release with which a resource moves. The data were copied while the app was stopped, so

@@ -40,7 +40,7 @@ func (s *Server) appsUsing(v *state.View, k api.ServiceKey) (apps []api.AppName,
 			if uses || r == nil {
 				continue
 			}
-			env, err := s.releaseEnv(r)
+			env, err := s.releaseValues(r)
 			if err != nil {
 				return nil, err
 			}

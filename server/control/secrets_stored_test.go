@@ -11,7 +11,7 @@ import (
 func TestStoredSecretsLoseNothing(t *testing.T) {
 	env := map[string]string{"A": "1"}
 	all := api.ReleaseSecrets{
-		Env: env, Services: map[api.ServiceName]api.ServiceSecrets{"web": {Env: env}}, Configs: env, Generated: env,
+		Env: env, Services: map[api.ServiceName]api.ServiceSecrets{"web": {Env: env}}, Configs: env, Generated: env, References: env,
 		Resources: map[api.ResourceName]string{"db": "x"}, Timers: map[api.TimerName][]string{"t": {"x"}},
 		Drains: map[api.ResourceName]api.DrainTarget{"logs": {URL: "tcp://logs.test:514"}}, Placeholders: true,
 		Logins:  map[api.ServiceName]api.DatabaseLogin{"resource-db": env},

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/manifest/links"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 	"slipway/server/steps/certificates"
@@ -54,7 +55,7 @@ func findService(v *state.View, a *api.App, name string) (*api.Release, *api.Ser
 	return release, spec, err
 }
 
-// releaseService returns a service of a release.
+// releaseService returns a service of a release, or that of a resource.
 func releaseService(r *api.Release, name string) (*api.ServiceSpec, error) {
 	var known []string
 	for i := range r.Services {
@@ -63,7 +64,20 @@ func releaseService(r *api.Release, name string) (*api.ServiceSpec, error) {
 		}
 		known = append(known, string(r.Services[i].Name))
 	}
+	for i := range r.Services { // as the manifest calls it
+		if spec := &r.Services[i]; spec.Resource != "" && spec.Name == api.ResourceName(name).Service() {
+			return spec, nil
+		}
+	}
 	return nil, api.NotFoundSee("service", name, known, "slipway services -a "+string(r.App))
+}
+
+// serviceName returns the name that the processes of a service or a resource have; name itself if there is neither.
+func serviceName(v *state.View, a *api.App, name string) string {
+	if _, spec, err := findService(v, a, name); err == nil {
+		return string(spec.Name)
+	}
+	return name
 }
 
 // Scale overrides parts of a service's scale until it is reset. Parts that are not given keep their earlier override.
@@ -232,6 +246,15 @@ func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.Servi
 	scale, follows := steps.Wanted(v, app, spec), spec.Scale.Autoscaled()
 	info := api.ServiceInfo{Name: spec.Name, Domains: spec.Domains, Paths: spec.Paths, Ports: []string{}, Release: r.ID}
 	info.Labels = spec.Labels
+	for _, link := range spec.Resources {
+		name, _ := links.Read(link)
+		info.Uses = append(info.Uses, api.ResourceName(name))
+	}
+	for _, volume := range spec.Volumes {
+		if volume.Kept() {
+			info.Volumes = append(info.Volumes, volume.Path)
+		}
+	}
 	if service, ok := v.Service(key); ok {
 		info.Override, info.Waiting = service.Override, service.Waiting
 		if follows {

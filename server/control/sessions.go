@@ -169,11 +169,12 @@ func (s *Server) chooseProcess(v *state.View, a *api.App, process, service strin
 			return p, nil
 		}
 	}
-	if _, _, err := findService(v, a, service); err != nil {
+	_, spec, err := findService(v, a, service)
+	if err != nil {
 		return nil, cmp.Or(endedTask(v, a, api.ProcessID(process)), err)
 	}
 	var ready, running []*api.Process
-	for p := range v.LiveOf(api.ServiceKey{App: a.Name, Service: api.ServiceName(service)}) {
+	for p := range v.LiveOf(api.ServiceKey{App: a.Name, Service: spec.Name}) {
 		switch {
 		case p.Kind != api.KindService || p.Observed.State != api.StateRunning:
 		case p.Ready && p.Desired == api.DesiredRun:

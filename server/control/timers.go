@@ -99,7 +99,7 @@ func (s *Server) RunTimer(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 		return nil, pb.Error(err)
 	}
 	t, err := findTimer(v, a, r.GetId())
-	if err != nil {
+	if err := cmp.Or(err, checkStarted(v, a)); err != nil {
 		return nil, pb.Error(err)
 	}
 	req := s.request(ctx, r.GetRequestId())

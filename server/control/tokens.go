@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"encoding/hex"
 	"regexp"
 	"slices"
 	"strings"
@@ -79,23 +80,8 @@ func (s *Server) createToken(
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	t := state.Token{ID: req.ids.Token(), Name: r.GetName(), Role: r.GetRole(), Created: s.cfg.Now().UTC()}
-	for _, name := range r.GetApps() {
-		t.Apps = append(t.Apps, api.AppName(name))
-	}
-	slices.Sort(t.Apps)
-	t.Apps = slices.Compact(t.Apps)
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(r.GetTeams()))) {
-		t.Teams = append(t.Teams, api.TeamName(name))
-	}
-	if life := time.Duration(r.GetExpiresSeconds()); life != 0 {
-		if life < expiresMin/time.Second || life > expiresMax/time.Second {
-			return nil, pb.Error(api.Errorf(api.CodeInvalid, "token %q: cannot expire after %d seconds; choose %s to 10 years",
-				t.Name, life, expiresMin))
-		}
-		t.Expires = t.Created.Add(life * time.Second)
-	}
-	if err := s.checkToken(ctx, v, &t); err != nil {
+	t, err := s.newToken(ctx, v, req, r)
+	if err != nil {
 		return nil, pb.Error(err)
 	}
 	secret, hash := s.cfg.Callers.NewToken()
@@ -116,6 +102,60 @@ func (s *Server) createToken(
 			"this request has already created token %q, and its secret is shown only once; delete it and create another: slipway tokens delete %s", t.Name, t.Name))
 	}
 	return &pb.CreateTokenReply{Token: pb.Marshal(tokenInfo(&t)), Secret: secret}, nil
+}
+
+// newToken returns the token that a request describes, without a secret.
+func (s *Server) newToken(
+	ctx context.Context, v *state.View, req request, r *pb.CreateTokenRequest,
+) (state.Token, error) {
+	t := state.Token{ID: req.ids.Token(), Name: r.GetName(), Role: r.GetRole(), Created: s.cfg.Now().UTC()}
+	for _, name := range r.GetApps() {
+		t.Apps = append(t.Apps, api.AppName(name))
+	}
+	slices.Sort(t.Apps)
+	t.Apps = slices.Compact(t.Apps)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(r.GetTeams()))) {
+		t.Teams = append(t.Teams, api.TeamName(name))
+	}
+	if life := time.Duration(r.GetExpiresSeconds()); life != 0 {
+		if life < expiresMin/time.Second || life > expiresMax/time.Second {
+			return t, api.Errorf(api.CodeInvalid, "token %q: cannot expire after %d seconds; choose %s to 10 years",
+				t.Name, life, expiresMin)
+		}
+		t.Expires = t.Created.Add(life * time.Second)
+	}
+	return t, s.checkToken(ctx, v, &t)
+}
+
+// invitationLife is how long an invitation waits for its person.
+const invitationLife = 7 * 24 * time.Hour
+
+// Invite creates a token whose secret nobody knows, and returns a link that gives it one.
+func (s *Server) Invite(ctx context.Context, r *pb.CreateTokenRequest) (*pb.PassReply, error) {
+	v, err := s.read(ctx)
+	if err == nil {
+		err = needFormat(v, state.FormatHeld)
+	}
+	if err == nil && strings.HasPrefix(r.GetRole(), "join-") {
+		err = api.Errorf(api.CodeInvalid, "invitations are for people; a machine joins with: slipway nodes add")
+	}
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	req := s.request(ctx, "") // one that is repeated replaces the first
+	t, err := s.newToken(ctx, v, req, r)
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	_, t.Hash = s.cfg.Callers.NewToken()
+	if t.Invited = t.Created.Add(invitationLife); !t.Expires.IsZero() && t.Expires.Before(t.Invited) {
+		t.Invited = t.Expires
+	}
+	link, hash := s.cfg.Callers.NewToken()
+	if _, err := s.propose(ctx, req, "token", state.PutToken{Token: t, Invitation: hex.EncodeToString(hash)}); err != nil {
+		return nil, pb.Error(err)
+	}
+	return &pb.PassReply{Secret: link, Expires: t.Invited.UnixNano()}, nil
 }
 
 // briefJoin reports whether a token lets machines join for a short time, as those of `slipway nodes add` do.
@@ -210,7 +250,7 @@ func findToken(v *state.View, ref string) (*state.Token, error) {
 
 func tokenInfo(t *state.Token) api.Token {
 	return api.Token{ID: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Teams: t.Teams, Created: t.Created,
-		Expires: t.Expires, Person: t.Person, Job: t.Job}
+		Expires: t.Expires, Person: t.Person, Job: t.Job, Invited: t.Invited}
 }
 
 // limitedToken returns the token of the caller if it is for some apps only. Callers.Visible says whether it reaches

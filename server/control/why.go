@@ -147,6 +147,11 @@ func (w *whyBuilder) app(a *api.App) {
 		}
 		break
 	}
+	if b := openBuild(w.view, a.Name); b != nil && !ok {
+		w.add(b.Created, string(b.ID), "is its first build, and has not ended; follow it: slipway builds logs %s -a %s",
+			b.ID, a.Name)
+		return
+	}
 	if !ok {
 		w.add(a.Created, string(a.Name), "was created and never deployed")
 		return

@@ -34,6 +34,14 @@ func (s *Server) IssueCertificate(
 	if len(hosts) == 0 {
 		hosts = []string{s.cfg.Store.View().Rack().Domain}
 	}
+	rack := s.cfg.Store.View().Rack()
+	for _, host := range r.Host { // the names that redirect to these
+		if labels, ok := strings.CutSuffix(host, "."+rack.Domain); ok {
+			for _, redirect := range rack.Redirects(labels) {
+				hosts = append(hosts, redirect.From)
+			}
+		}
+	}
 	pem, err := s.cfg.Issue(hosts...)
 	if err != nil {
 		return nil, pb.Error(err)

@@ -20,6 +20,7 @@ import (
 // Rack changes apps, with the checks that the calls of users get.
 type Rack interface {
 	Earlier(app api.AppName) (manifest string, env map[string]string, err error)
+	Manifest(app api.AppName) (api.ManifestInfo, error)
 	BuildCommit(ctx context.Context, r *api.GitRun, c control.Commit) error
 	OpenPreview(ctx context.Context, r *api.GitRun) error
 	ImportIntoPreview(ctx context.Context, r *api.GitRun) error
@@ -60,6 +61,7 @@ func (t *loop) do(ctx context.Context, h *host, app api.AppName, task git.Task) 
 	}
 	move := state.MoveGitRun{App: app, Number: r.Number, Status: api.RunFailed, Message: fmt.Sprintf("%.1000s", err)}
 	if code := api.CodeOf(err); code == api.CodeInternal || code == api.CodeUnavailable || code == api.CodeNotLeader ||
+		api.ReasonOf(err) == api.ReasonManifestChanged ||
 		code == api.CodeExhausted && task.Kind == git.Open { // a quota may have room later
 		move.Status = r.Status
 	}
@@ -113,11 +115,12 @@ func (j job) build(ctx context.Context, r *api.GitRun) error {
 	}
 	return j.withFiles(ctx, r, r.Pull == 0, func(dir string, got githosts.Fetched) error {
 		src, err := j.Read(ctx, console.Upload{App: r.Target, Dir: dir, File: j.g.Manifest,
-			Earlier: func() (string, map[string]string, error) { return j.Rack.Earlier(r.Target) }})
+			Earlier:  func() (string, map[string]string, error) { return j.Rack.Earlier(r.Target) },
+			Manifest: func() (api.ManifestInfo, error) { return j.Rack.Manifest(r.App) }})
 		if err != nil {
 			return err
 		}
-		c := control.Commit{File: src.File, Manifest: src.Manifest, Set: src.Set, Authors: got.Emails}
+		c := control.Commit{File: src.File, Manifest: src.Manifest, Set: src.Set, Authors: got.Emails, Held: src.Held}
 		if c.Source, err = src.Pack(ctx); err != nil {
 			return err
 		}

@@ -18,6 +18,9 @@ type Work[K comparable, V any] struct {
 	// Do does the work of a key, and records the result. Its context ends when the key is no longer wanted. If it still is
 	// when Do returns, Do is called again: after an error with a back-off, and else after a change of the state.
 	Do func(ctx context.Context, item V) error
+	// Same, unless it is nil, reports whether a call that began with one item can go on with another. If not, its context
+	// ends, and Do is called anew.
+	Same func(began, now V) bool
 	// Failed is logged with each error.
 	Failed string
 	Log    *slog.Logger
@@ -29,7 +32,7 @@ var again = Backoff{Min: time.Second, Max: 30 * time.Second}
 // Each does work until ctx ends, and then waits for all of it. Keys do not wait for one another, and no key has two
 // calls of Do at a time.
 func Each[K comparable, V any](ctx context.Context, s Views, w Work[K, V]) {
-	e := &each[K, V]{Work: w, store: s, running: map[K]context.CancelFunc{}, failures: map[K]int{},
+	e := &each[K, V]{Work: w, store: s, running: map[K]call[V]{}, failures: map[K]int{},
 		ended: make(chan result[K])}
 	defer e.calls.Wait()
 	ctx, stop := context.WithCancel(ctx)
@@ -42,7 +45,7 @@ func Each[K comparable, V any](ctx context.Context, s Views, w Work[K, V]) {
 				return
 			}
 		case r := <-e.ended:
-			e.running[r.key]()
+			e.running[r.key].cancel()
 			delete(e.running, r.key)
 			e.failures[r.key] = r.failures
 		}
@@ -70,8 +73,8 @@ func Changes(ctx context.Context, s Views, rest time.Duration, group *sync.WaitG
 type each[K comparable, V any] struct {
 	Work[K, V]
 	store    Views
-	running  map[K]context.CancelFunc // also those that were cancelled, and have not returned
-	failures map[K]int                // in a row
+	running  map[K]call[V] // also those that were cancelled, and have not returned
+	failures map[K]int     // in a row
 	ended    chan result[K]
 	calls    sync.WaitGroup
 }
@@ -86,9 +89,9 @@ type result[K comparable] struct {
 func (e *each[K, V]) look(ctx context.Context) {
 	v := e.store.View()
 	wanted := e.Wanted(v)
-	for key, cancel := range e.running {
-		if _, ok := wanted[key]; !ok {
-			cancel()
+	for key, c := range e.running {
+		if now, ok := wanted[key]; !ok || e.Same != nil && !e.Same(c.item, now) {
+			c.cancel()
 		}
 	}
 	for key := range e.failures {
@@ -97,11 +100,11 @@ func (e *each[K, V]) look(ctx context.Context) {
 		}
 	}
 	for key, item := range wanted {
-		if e.running[key] != nil || ctx.Err() != nil {
+		if _, runs := e.running[key]; runs || ctx.Err() != nil {
 			continue
 		}
 		own, cancel := context.WithCancel(ctx)
-		e.running[key] = cancel
+		e.running[key] = call[V]{item, cancel}
 		before := result[K]{key, e.failures[key]}
 		e.calls.Go(func() {
 			select {
@@ -123,4 +126,10 @@ func (e *each[K, V]) call(ctx context.Context, r result[K], item V, seen uint64)
 	e.Log.Warn(e.Failed, "of", r.key, "err", err)
 	Sleep(ctx, again.After(r.failures))
 	return r
+}
+
+// call is a call of Do that has not returned.
+type call[V any] struct {
+	item   V
+	cancel context.CancelFunc
 }

@@ -54,6 +54,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).git,
 	(*search).deployments,
 	(*search).timers,
+	(*search).shared,
 	(*search).jobs, (*search).operations,
 	(*search).drains,
 	(*search).aws,
@@ -66,8 +67,9 @@ type search struct {
 	Input
 	v     *state.View
 	found []api.Trouble
-	names certificateIndex // nil until it is needed
-	cloud *cloudIndex      // nil until it is needed
+	names certificateIndex  // nil until it is needed
+	cloud *cloudIndex       // nil until it is needed
+	turn  *state.SharedTurn // nil until it is needed
 
 	oversized map[api.AppName][]oversized // nil until it is needed
 }

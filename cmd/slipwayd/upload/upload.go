@@ -1,7 +1,8 @@
 // Package upload reads the sources that browsers send to the console, with the code of `slipway deploy`.
 //
 // A Compose file can name other files, and the library that reads it is not made for files of strangers. So a child
-// process reads it, which has no environment, little memory and time, and can open nothing but the upload.
+// process reads it, which has no environment, little memory and time, and can open nothing but the upload. The same
+// child looks at a source that has no manifest.
 package upload
 
 import (
@@ -30,7 +31,10 @@ func Read(ctx context.Context, u console.Upload) (*console.Source, error) {
 	if err != nil {
 		return nil, explained(err, u.Dir)
 	}
-	src := &console.Source{File: m.Name, Manifest: m.Text}
+	src := &console.Source{File: m.Name, Manifest: m.Text, Held: m.Held, FromCompose: m.Compose != nil}
+	if m.Proposal != nil {
+		src.Notes = m.Proposal.Checks
+	}
 	if c := m.Compose; c != nil {
 		src.Set, src.Notes = c.Set, c.Notes
 		if len(c.Kept) > 0 {
@@ -67,7 +71,8 @@ func explained(err error, dir string) error {
 	if code == api.CodeInternal || code == api.CodeNotFound {
 		code = api.CodeInvalid
 	}
-	return api.Errorf(code, "%s", strings.NewReplacer(dir+"/", "", dir, "the upload").Replace(err.Error()))
+	text := strings.NewReplacer(dir+"/", "", dir, "the upload").Replace(err.Error())
+	return api.Errorf(code, "%s", text).Because(api.ReasonOf(err))
 }
 
 func read(ctx context.Context, u console.Upload) (source.ManifestFile, error) {
@@ -77,7 +82,7 @@ func read(ctx context.Context, u console.Upload) (source.ManifestFile, error) {
 	if !source.IsCompose(u.Dir, u.File, nil) {
 		m, err := source.ReadManifest(u.Dir, u.File)
 		if api.CodeOf(err) == api.CodeNotFound && u.File == "" {
-			err = errors.New("the upload has no slipway.yml, convox.yml or compose.yaml; slipway init writes one")
+			m, err = readBare(ctx, u)
 		}
 		if err == nil {
 			err = m.Check()
@@ -88,11 +93,20 @@ func read(ctx context.Context, u console.Upload) (source.ManifestFile, error) {
 	if err != nil {
 		return source.ManifestFile{}, err
 	}
-	app, err := inChild(ctx, question{Dir: u.Dir, File: u.File, App: string(u.App), Previous: previous, Env: env})
+	return inChild(ctx, question{Dir: u.Dir, File: u.File, App: string(u.App), Previous: previous, Env: env})
+}
+
+// readBare returns the manifest for an upload that has none.
+func readBare(ctx context.Context, u console.Upload) (source.ManifestFile, error) {
+	known, err := u.Manifest()
+	if client.WithoutOperations(err) {
+		err = errors.New("the upload has no slipway.yml, convox.yml or compose.yaml; slipway init writes one")
+	}
 	if err != nil {
 		return source.ManifestFile{}, err
 	}
-	return source.ManifestFile{Name: app.File, Text: app.Manifest, Compose: app}, nil
+	bare := &source.Bare{App: u.App, Known: known, Changes: u.Changes}
+	return inChild(ctx, question{Dir: u.Dir, App: string(u.App), Bare: bare})
 }
 
 // question is the input of the child, and answer its output.
@@ -100,10 +114,12 @@ type (
 	question struct {
 		Dir, File, App, Previous string
 		Env                      map[string]string
+		Bare                     *source.Bare // nil for a Compose file
 	}
 	answer struct {
-		App     *compose.App
-		Problem string
+		Manifest source.ManifestFile
+		Problem  string
+		Reason   api.Reason
 	}
 )
 
@@ -113,10 +129,10 @@ const (
 	childTime = time.Minute
 )
 
-func inChild(ctx context.Context, q question) (*compose.App, error) {
+func inChild(ctx context.Context, q question) (none source.ManifestFile, err error) {
 	in, err := json.Marshal(q)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, childTime)
 	defer cancel()
@@ -129,12 +145,12 @@ func inChild(ctx context.Context, q question) (*compose.App, error) {
 	}
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("the Compose file was not read within %s and %s of memory (%w); make it simpler, or use slipway deploy",
+		return none, fmt.Errorf("the source was not read within %s and %s of memory (%w); make it simpler, or use slipway deploy",
 			childTime, childMemory, err)
-	case a.App == nil:
-		return nil, errors.New(a.Problem)
+	case a.Problem != "":
+		return none, api.Errorf(api.CodeInvalid, "%s", a.Problem).Because(a.Reason)
 	}
-	return a.App, nil
+	return a.Manifest, nil
 }
 
 // Child does the work of the child and exits, if this process is one. main calls it first.
@@ -142,11 +158,10 @@ func Child() {
 	if os.Args[0] != childName {
 		return
 	}
-	var a answer
-	app, err := convert(os.Stdin)
-	a.App = app
+	m, err := convert(os.Stdin)
+	a := answer{Manifest: m}
 	if err != nil {
-		a = answer{Problem: err.Error()}
+		a = answer{Problem: err.Error(), Reason: api.ReasonOf(err)}
 	}
 	if json.NewEncoder(os.Stdout).Encode(a) != nil {
 		os.Exit(1)
@@ -154,20 +169,28 @@ func Child() {
 	os.Exit(0)
 }
 
-// convert reads a question, and the Compose files that it is about.
-func convert(in io.Reader) (*compose.App, error) {
+// convert reads a question, and the files that it is about.
+func convert(in io.Reader) (m source.ManifestFile, err error) {
 	var q question
 	if err := json.NewDecoder(in).Decode(&q); err != nil {
-		return nil, err
+		return m, err
 	}
 	dir, err := confine(q.Dir)
 	if err != nil {
-		return nil, fmt.Errorf("this server cannot keep a Compose file away from its own files (%w); use slipway deploy", err)
+		return m, fmt.Errorf("this server cannot keep an upload away from its own files (%w); use slipway deploy", err)
+	}
+	if q.Bare != nil {
+		q.Bare.Dir = dir
+		if m, err = q.Bare.Manifest(); err != nil {
+			return m, explained(err, dir)
+		}
+		return m, m.Check()
 	}
 	app, err := compose.Read(context.Background(),
 		compose.Options{Dir: dir, File: q.File, App: q.App, Previous: q.Previous, Env: q.Env, Upload: true})
-	if err == nil {
-		err = source.ManifestFile{Name: app.File, Text: app.Manifest, Compose: app}.Check()
+	if err != nil {
+		return m, err
 	}
-	return app, err
+	m = source.ManifestFile{Name: app.File, Text: app.Manifest, Compose: app}
+	return m, m.Check()
 }

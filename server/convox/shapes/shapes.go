@@ -74,8 +74,10 @@ func AppOf(a api.AppInfo) App {
 // first deployment and after a failed one.
 func appStatus(s string) string {
 	switch s {
-	case "created", "failed":
+	case "created", "building", "failed", "stopped":
 		return "running"
+	case "renaming":
+		return "updating"
 	case "rolling-back":
 		return "rollback"
 	}

@@ -30,7 +30,7 @@ func (r *Runner) CheckBucket(ctx context.Context, due func(name string) bool) (b
 		if b.Elsewhere != s.URL() {
 			continue
 		}
-		whole, err := isWhole(ctx, bucket, v.DumpFolders()[0]+name, b.Digest, due(name))
+		whole, err := isWhole(ctx, bucket, v.DumpFolders()[0]+state.BackupFile(b), b.Digest, due(name))
 		if err != nil {
 			return bad, err
 		}

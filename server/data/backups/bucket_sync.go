@@ -131,7 +131,7 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 
 // upload stores a file and reads it back. Only then does it count as stored.
 func (r *Runner) upload(ctx context.Context, bucket Bucket, folder string, b *api.Backup, f *os.File) error {
-	name := folder + state.BackupName(b)
+	name := folder + state.BackupFile(b)
 	info, err := f.Stat()
 	if err != nil {
 		return err
@@ -196,7 +196,7 @@ func (r *Runner) download(ctx context.Context, b *api.Backup) error {
 	}
 	var failed error
 	for _, folder := range v.DumpFolders() {
-		in, err := bucket.Get(ctx, folder+state.BackupName(b))
+		in, err := bucket.Get(ctx, folder+state.BackupFile(b))
 		if err != nil {
 			return err
 		}

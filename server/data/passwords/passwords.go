@@ -67,7 +67,7 @@ func Run(ctx context.Context, cfg Config) error {
 			maps.DeleteFunc(all, func(_ api.VolumeID, r *api.VolumeRecord) bool { return !k.open(v, r) })
 			return all
 		},
-		Do: k.keep, Failed: "password of a resource not set yet", Log: cfg.Log,
+		Same: state.SameApp, Do: k.keep, Failed: "password of a resource not set yet", Log: cfg.Log,
 	})
 	return nil
 }

@@ -126,7 +126,7 @@ func (f *Found) dropMissingDumps(ctx context.Context) error {
 // hasDump reports whether the bucket has a file for a backup.
 func (f *Found) hasDump(ctx context.Context, b *api.Backup) (bool, error) {
 	for _, folder := range f.State.View().DumpFolders() {
-		if found, err := f.at.client.List(ctx, folder+state.BackupName(b)); err != nil || len(found) > 0 {
+		if found, err := f.at.client.List(ctx, folder+state.BackupFile(b)); err != nil || len(found) > 0 {
 			return err == nil && b.Digest != "", err
 		}
 	}

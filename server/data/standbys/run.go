@@ -50,7 +50,7 @@ func Run(ctx context.Context, cfg Config) error {
 	leader := time.Now()
 	term.Each(ctx, cfg.Store, term.Work[api.VolumeID, *api.VolumeRecord]{
 		Wanted: func(v *state.View) map[api.VolumeID]*api.VolumeRecord { return state.ByID(v.Replicated("")) },
-		Rest:   lookEvery,
+		Same:   state.SameApp, Rest: lookEvery,
 		Do: func(ctx context.Context, r *api.VolumeRecord) error {
 			(&database{cfg, r.App, r.ID, leader}).run(ctx)
 			return nil

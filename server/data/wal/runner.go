@@ -73,7 +73,7 @@ func (r *Runner) Run(ctx context.Context) error {
 			orphans.look(v)
 			return r.databases(v)
 		},
-		Rest: passEvery, Do: r.keep,
+		Same: state.SameApp, Rest: passEvery, Do: r.keep,
 	})
 	return nil
 }

@@ -51,7 +51,7 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 func databases(v *state.View, a *api.App) iter.Seq[*api.ServiceSpec] {
 	return func(yield func(*api.ServiceSpec) bool) {
 		r, ok := v.Release(v.TargetRelease(a))
-		if !ok || a.Deleting {
+		if !ok || a.Deleting || r.Stopped {
 			return
 		}
 		for i := range r.Services {

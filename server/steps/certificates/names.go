@@ -40,7 +40,7 @@ func wanted(v *state.View, now time.Time) (names map[string]origin, changes time
 			continue
 		}
 		need := func(host string, why origin) {
-			if names[host] == 0 && v.Host(host).App == a.Name && !covers(imported, host) && !onlyLocal(host, v.Rack().Domain) {
+			if names[host] == 0 && v.Host(host).App == a.Name && !covers(imported, host) && !belowLocal(v, host) {
 				names[host] = why
 			}
 		}
@@ -57,7 +57,11 @@ func wanted(v *state.View, now time.Time) (names map[string]origin, changes time
 			need(d.Host, wasAdded)
 		}
 	}
-	if host := v.Rack().ConsoleHost(); host != "" && !covers(imported, host) && !onlyLocal(host, v.Rack().Domain) {
+	for _, domain := range v.Rack().Domains() {
+		host := v.Rack().Console + "." + domain
+		if v.Rack().Console == "" || covers(imported, host) || belowLocal(v, host) {
+			continue
+		}
 		names[host] = isAddress
 		if takesWildcard(v, host, now) && names[wildcardOf(host)] == 0 {
 			names[wildcardOf(host)] = isAddress
@@ -74,7 +78,15 @@ func Addresses(v *state.View, app api.AppName, services []api.ServiceSpec) (host
 	if _, asks := v.Certifier(); !asks || v.Format() < state.FormatDomains || v.Rack().Domain == "" {
 		return nil
 	}
-	own, below := string(app)+"."+v.Rack().Domain, false
+	for _, domain := range v.Rack().Domains() {
+		hosts = append(hosts, addressesBelow(string(app)+"."+domain, services)...)
+	}
+	return hosts
+}
+
+// addressesBelow returns the addresses of services, and own, that of their app, if it leads to one of them.
+func addressesBelow(own string, services []api.ServiceSpec) (hosts []string) {
+	below := false
 	var routed []*api.ServiceSpec
 	for i := range services {
 		if s := &services[i]; s.Routed() {
@@ -101,7 +113,7 @@ func takesWildcard(v *state.View, address string, now time.Time) bool {
 	if ProviderOf(v, wildcard) == nil {
 		return false
 	}
-	if _, begun := v.Certificate(wildcard); begun || wildcard == "*."+v.Rack().Domain {
+	if _, begun := v.Certificate(wildcard); begun || slices.Contains(v.Rack().Domains(), wildcard[len("*."):]) {
 		return true
 	}
 	own, ok := v.Certificate(address)

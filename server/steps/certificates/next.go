@@ -161,7 +161,12 @@ func covers(names map[string]bool, host string) bool {
 // localDomains are domains that no CA outside the rack signs certificates for.
 var localDomains = []string{"localhost", "internal", "local"}
 
-// onlyLocal reports whether a host is below the domain of the rack, and that is a local name.
+// belowLocal reports whether a host is below a domain of the rack that is a local name.
+func belowLocal(v *state.View, host string) bool {
+	return slices.ContainsFunc(v.Rack().Domains(), func(domain string) bool { return onlyLocal(host, domain) })
+}
+
+// onlyLocal reports whether a host is below a domain, and that is a local name.
 func onlyLocal(host, domain string) bool {
 	if domain == "" || host != domain && !strings.HasSuffix(host, "."+domain) {
 		return false

@@ -21,11 +21,15 @@ func address(v *state.View, app api.AppName, routes []api.Route, main api.Servic
 			below = below || r.Paths[j].Host == ""
 		}
 	}
+	atOwn, redirected := func(p api.HostPath) bool { return p.Host == own }, false
 	foreign := func(host string) bool { return host != "" && !v.ServesHost(app, host) }
 	for i := range routes {
 		r := &routes[i]
 		if r.Key.Service == main {
 			r.Hosts, r.Main = addHost(r.Hosts, own), below
+		}
+		if slices.Contains(r.Hosts, own) || !redirected && slices.ContainsFunc(r.Paths, atOwn) {
+			r.Redirects, redirected = append(r.Redirects, v.Rack().Redirects(string(app))...), true
 		}
 		r.Hosts = slices.DeleteFunc(r.Hosts, foreign)
 		r.Paths = slices.DeleteFunc(r.Paths, func(p api.HostPath) bool { return foreign(p.Host) })

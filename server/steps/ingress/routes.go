@@ -47,8 +47,9 @@ func routeOf(v *state.View, a *api.App, s *api.Service) (api.Route, *api.Service
 			cmp.Or(s.Certificate, spec.Certificate)
 		r.Hosts = []string{fmt.Sprintf("%s.%s.%s", s.Key.Service, a.Name, v.Rack().Domain)}
 		r.Redirects, r.HTTP, r.Paths = slices.Clone(spec.Redirects), spec.HTTP, slices.Clone(spec.Paths)
+		r.Redirects = append(r.Redirects, v.Rack().Redirects(string(s.Key.Service)+"."+string(a.Name))...)
 		verify(v, s, &r)
-		r.Wakes = spec.Scale.Idle > 0 && (s.Override == nil || s.Override.Count == nil)
+		r.Wakes = spec.Scale.Idle > 0 && !spec.Scale.Stopped && (s.Override == nil || s.Override.Count == nil)
 		r.CountRequests = r.Wakes || spec.Scale.Targets != nil && spec.Scale.Targets.Requests > 0
 		for _, d := range spec.Domains {
 			r.Hosts = addHost(r.Hosts, strings.ToLower(d))

@@ -112,6 +112,9 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	if !ok {
 		return p.retire(svc, release), len(svc.Want) == 0
 	}
+	if spec.Resource != "" && spec.Scale.Stopped && p.hasUsers() {
+		return svc.Want, false
+	}
 	n := p.scale(svc, spec)
 	if p.side.service == svc.Key.Service {
 		n = p.side.count
@@ -152,6 +155,16 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		want = []api.Want{{Release: of, Count: wantNew + keep}}
 	}
 	return append(want, old...), t.ready+t.keptUnready >= n && t.fresh <= n && t.old == 0 && len(t.others) == 0
+}
+
+// hasUsers reports whether a process of the app may still use its resources. These stop last.
+func (p *pass) hasUsers() bool {
+	for q := range p.v.ProcessesOfApp(p.app.Name) {
+		if spec, ok := p.v.Spec(q.Release, q.Service); ok && q.Live() && q.Kind != api.KindBuild && spec.Resource == "" {
+			return true
+		}
+	}
+	return false
 }
 
 // allowedMissing returns how many old copies may stop before new ones are ready. They do so only to make room: one for

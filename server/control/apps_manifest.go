@@ -1,0 +1,260 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/internal/edit"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// The limits of what the rack holds beside a manifest.
+const (
+	heldFilesMax   = 128 * api.KiB
+	heldChangesMax = 50
+)
+
+// GetManifest says where the manifest of an app is, and what it says.
+func (s *Server) GetManifest(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(manifestOf(v, a), needFormat(v, state.FormatHeld))
+}
+
+// Manifest is GetManifest for the leader's own work.
+func (s *Server) Manifest(app api.AppName) (info api.ManifestInfo, err error) {
+	v := s.cfg.Store.View()
+	a, ok := v.App(app)
+	if !ok {
+		return info, api.NotFound("app", string(app), nil)
+	}
+	return manifestOf(v, a), needFormat(v, state.FormatHeld)
+}
+
+func manifestOf(v *state.View, a *api.App) api.ManifestInfo {
+	if a.Held != nil && a.Held.Manifest != "" {
+		return api.ManifestInfo{Held: a.Held}
+	}
+	if b := baseBuild(v, a); b != nil {
+		return api.ManifestInfo{File: cmp.Or(b.ManifestFile, manifest.FileNames()[0]), Text: b.Manifest}
+	}
+	return api.ManifestInfo{Held: a.Held}
+}
+
+// baseBuild returns the build that an app runs or moves to, or else its newest one; nil if it has none.
+func baseBuild(v *state.View, a *api.App) *api.Build {
+	if r, ok := targetRelease(v, a); ok {
+		if b, ok := v.Build(r.Build); ok {
+			return b
+		}
+	}
+	for b := range v.SourceBuilds(a.Name) {
+		return b
+	}
+	return nil
+}
+
+// heldOf returns what the rack is to hold after a build; nil if its manifest is in the source.
+func heldOf(v *state.View, r *pb.CreateBuildRequest) (*api.Held, error) {
+	if len(r.GetHeld()) == 0 {
+		return nil, nil
+	}
+	held, err := pb.Unmarshal[*api.Held](r.GetHeld())
+	if err != nil || held == nil {
+		return nil, err
+	}
+	held.Manifest = "" // the build has it
+	size := len(pb.Marshal(held))
+	for name := range held.Files {
+		if name == "" || strings.ContainsAny(name, `/\`) || name == ".." {
+			return nil, api.Errorf(api.CodeInvalid, "%.100q is not the name of a file beside the manifest", name)
+		}
+	}
+	if api.Bytes(size) > heldFilesMax {
+		return nil, api.Errorf(api.CodeInvalid, "the files beside the manifest have %s, the limit is %s; put them into "+
+			"the source: slipway init", api.Bytes(size), heldFilesMax)
+	}
+	return held, needFormat(v, state.FormatHeld)
+}
+
+// ChangeManifest changes the manifest that the rack holds, and deploys it. For one in the source, it returns the lines
+// to add.
+func (s *Server) ChangeManifest(ctx context.Context, r *pb.ChangeManifestRequest) (*pb.Document, error) {
+	return document(s.changeManifest(ctx, r))
+}
+
+func (s *Server) changeManifest(ctx context.Context, r *pb.ChangeManifestRequest) (out api.ManifestResult, err error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return out, err
+	}
+	changes, err := changesOf(r)
+	if err := cmp.Or(needFormat(v, state.FormatHeld), err); err != nil {
+		return out, err
+	}
+	req := s.request(ctx, r.GetRequestId())
+	id, info := req.ids.Build(), manifestOf(v, a)
+	if b, ok := v.Build(id); ok { // the call is a retry
+		return api.ManifestResult{Build: new(buildInfo(v, b))}, nil
+	}
+	if info.File != "" {
+		return linesFor(v, a, info.File, changes)
+	}
+	held := *cmp.Or(info.Held, &api.Held{})
+	if r.Revision != nil && r.GetRevision() != int64(held.Revision) {
+		return out, api.Errorf(api.CodeConflict, "somebody has changed the manifest of app %s meanwhile; look at it and "+
+			"try again", a.Name).Because(api.ReasonManifestChanged)
+	}
+	first := held.Manifest == ""
+	held.Changes = slices.Concat(held.Changes, changes)
+	if len(held.Changes) > heldChangesMax {
+		return out, api.Errorf(api.CodeExhausted, "app %s has %d changes that were never live; deploy it first", a.Name,
+			heldChangesMax)
+	}
+	if first {
+		if changes = firstChanges(held.Changes); changes == nil {
+			return out, s.repeated(req, "changes", s.holdChanges(ctx, req, a, &held))
+		}
+	}
+	if held.Manifest, err = edit.Apply(held.Manifest, changes...); err != nil {
+		return out, err
+	}
+	held.Settled = held.Settled || slices.ContainsFunc(changes, isWhole)
+	if held.Settled {
+		held.Changes = nil
+	}
+	b, err := s.buildHeld(ctx, v, a, id, r.GetRequestId(), held, describeChanges(changes))
+	return api.ManifestResult{Build: b}, err
+}
+
+func changesOf(r *pb.ChangeManifestRequest) (changes []api.ManifestChange, err error) {
+	for _, doc := range r.GetChanges() {
+		c, err := pb.Unmarshal[api.ManifestChange](doc)
+		if err == nil && c.Kind == api.AddResource {
+			_, err = manifest.TypeOf(c.Type)
+		}
+		if err := cmp.Or(err, edit.Check(c)); err != nil {
+			return nil, err
+		}
+		changes = append(changes, c)
+	}
+	if len(changes) == 0 {
+		return nil, api.Errorf(api.CodeInvalid, "no change is named")
+	}
+	return changes, nil
+}
+
+// isWhole reports whether a change gives an app something to run without any source.
+func isWhole(c api.ManifestChange) bool { return c.Kind == api.SetText || c.Kind == api.SetImage }
+
+// firstChanges returns changes in the order in which they make a first manifest; nil if they need a source for that.
+func firstChanges(changes []api.ManifestChange) []api.ManifestChange {
+	i := slices.IndexFunc(changes, isWhole)
+	if i < 0 {
+		return nil
+	}
+	return slices.Concat(changes[i:i+1], changes[:i], changes[i+1:])
+}
+
+// holdChanges keeps changes until the app gets its first source.
+func (s *Server) holdChanges(ctx context.Context, req request, a *api.App, held *api.Held) error {
+	added := slices.DeleteFunc(slices.Clone(held.Changes), func(c api.ManifestChange) bool {
+		return c.Kind != api.AddResource
+	})
+	if _, err := edit.Apply("", added...); err != nil {
+		return err
+	}
+	hold := state.HoldChanges{App: a.Name, Changes: held.Changes, Revision: held.Revision}
+	_, err := s.propose(ctx, req, "changes", hold)
+	return err
+}
+
+// buildHeld builds and deploys a manifest with the source that the app runs.
+func (s *Server) buildHeld(
+	ctx context.Context, v *state.View, a *api.App, id api.BuildID, call string, held api.Held, description string,
+) (*api.BuildInfo, error) {
+	if b := openBuild(v, a.Name); b != nil { // it could end later, and take the change back
+		return nil, api.Errorf(api.CodeConflict, "app %s is being built, so nothing was changed; try again when that has "+
+			"ended: slipway apps wait %[1]s", a.Name)
+	}
+	base := cmp.Or(baseBuild(v, a), &api.Build{})
+	r := &pb.CreateBuildRequest{
+		App: string(a.Name), Manifest: held.Manifest, ManifestFile: manifest.FileNames()[0], Held: pb.Marshal(held),
+		Description: description, GitSha: base.GitSHA, Project: pb.Marshal(base.Project), RequestId: call,
+		Options: pb.Marshal(api.BuildOptions{Promote: true}),
+	}
+	m, err := manifest.Load(held.Manifest, manifest.Options{SkipRequired: true, AllowPrivileged: true})
+	if err != nil || slices.ContainsFunc(m.Specs(), func(s api.ServiceSpec) bool { return s.Build != nil }) {
+		if r.Source = base.Source; err == nil && !s.cfg.Objects.Has(r.Source) {
+			return nil, api.Errorf(api.CodeConflict, "the rack does not have the source of app %s, so nothing was changed; "+
+				"deploy it once more: slipway deploy -a %[1]s", a.Name)
+		}
+	}
+	doc, err := s.createBuild(ctx, r, id, nil)
+	if err != nil {
+		return nil, pb.FromError(err)
+	}
+	return pb.Unmarshal[*api.BuildInfo](doc.GetJson())
+}
+
+// describeChanges returns the description of their release.
+func describeChanges(changes []api.ManifestChange) string {
+	parts := map[string]bool{}
+	for _, c := range changes {
+		switch c.Kind {
+		case api.AddResource:
+			parts["add "+c.Type+" "+string(edit.ResourceName(c))] = true
+		case api.AddVolume:
+			parts["add volume "+c.Path] = true
+		case api.AddVariables:
+			parts["deliver "+strings.Join(c.Variables, ", ")] = true
+		case api.SetImage:
+			parts["run "+c.Image] = true
+		case api.SetPort:
+			parts["set the port"] = true
+		default:
+			parts["change the manifest"] = true
+		}
+	}
+	return clipped(strings.Join(slices.Sorted(maps.Keys(parts)), ", "))
+}
+
+// linesFor returns what to add to a manifest or a Compose file in the source of an app.
+func linesFor(v *state.View, a *api.App, file string, changes []api.ManifestChange) (api.ManifestResult, error) {
+	if slices.ContainsFunc(changes, func(c api.ManifestChange) bool { return c.Kind == api.SetText }) {
+		return api.ManifestResult{}, api.Errorf(api.CodeConflict,
+			"the manifest of app %s is %s in its source, so nothing was changed; change it there", a.Name, file)
+	}
+	b := baseBuild(v, a)
+	var services []api.ServiceName
+	m, err := manifest.Load(b.Manifest, manifest.Options{SkipRequired: true, AllowPrivileged: true})
+	for i := 0; err == nil && i < len(m.Services); i++ {
+		services = append(services, m.Services[i].Spec.Name)
+	}
+	for i := 0; err != nil && i < len(b.Services); i++ { // it needs its variables
+		if b.Services[i].Resource == "" {
+			services = append(services, b.Services[i].Name)
+		}
+	}
+	out := api.ManifestResult{File: file}
+	if strings.Contains(file, "compose") {
+		out.Lines, err = edit.ComposeLines(services, defaultImage, changes...)
+	} else {
+		out.Lines, err = edit.Lines(services, changes...)
+	}
+	return out, err
+}
+
+func defaultImage(kind string) string {
+	t, _ := manifest.TypeOf(kind) // it was checked
+	i := slices.IndexFunc(t.Options, func(o manifest.Option) bool { return o.Name == "image" })
+	return t.Options[i].Default
+}

@@ -1,0 +1,129 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"slipway/api"
+	"slipway/api/pb"
+	"slipway/raftstore/state"
+	"slipway/server/steps/operations"
+	"slipway/server/term"
+)
+
+// StopApp deploys the active release of an app once more, without any process. So gates, the order of services and the
+// history are those of every deployment. The app keeps its data, its names and its part of a quota.
+func (s *Server) StopApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	if d, ok := s.deploymentOf(ctx, v, r.GetRequestId()); ok { // the call is a retry
+		return document(d, nil)
+	}
+	if err := s.checkStoppable(ctx, v, a); err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(s.stopApp(ctx, v, a, r.GetRequestId()))
+}
+
+// StartApp deploys a stopped app with its processes.
+func (s *Server) StartApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return nil, pb.Error(err)
+	}
+	return document(s.startApp(ctx, v, a, r.GetRequestId()))
+}
+
+// checkStoppable returns why an app cannot stop now.
+func (s *Server) checkStoppable(ctx context.Context, v *state.View, a *api.App) error {
+	if err := needFormat(v, state.FormatHeld); err != nil {
+		return err
+	}
+	if p := a.Pipeline; p != nil {
+		return api.Errorf(api.CodeConflict,
+			"app %s has gates, so it cannot stop; an admin can remove them: slipway pipeline remove -a %[1]s", a.Name)
+	}
+	for _, op := range operations.List(v, a.Name, s.cfg.Now()) {
+		if op.App == a.Name && op.Ended.IsZero() {
+			return api.Errorf(api.CodeConflict, "app %s cannot stop during its %s; wait for that, or cancel it: "+
+				"slipway operations -a %[1]s", a.Name, op.Kind)
+		}
+	}
+	for j := range v.Jobs(a.Name) {
+		if !j.Status.Ended() {
+			return api.Errorf(api.CodeConflict, "app %s cannot stop during job %s; wait for it, or cancel it: "+
+				"slipway jobs cancel %[2]s -a %[1]s", a.Name, j.ID)
+		}
+	}
+	return s.checkUnused(ctx, v, a)
+}
+
+func (s *Server) stopApp(ctx context.Context, v *state.View, a *api.App, call string) (*api.Deployment, error) {
+	active, ok := v.Release(a.Release)
+	switch {
+	case !ok:
+		return nil, api.Errorf(api.CodeConflict, "app %s has no active release, so nothing runs", a.Name)
+	case active.Stopped:
+		return nil, api.Errorf(api.CodeConflict, "app %s is stopped already; start it with: slipway apps start %[1]s", a.Name)
+	}
+	services := slices.Clone(active.Services)
+	for i := range services {
+		services[i].Scale.Stopped = true
+	}
+	req := s.request(ctx, call)
+	stopped, err := s.releaseAgain(active, req, fmt.Sprintf("stop v%d", active.Number), services)
+	if err != nil {
+		return nil, err
+	}
+	stopped.Stopped = true
+	d, err := s.deployLike(ctx, req, active, stopped)
+	for p := range v.ProcessesOfApp(a.Name) {
+		if err == nil && p.Live() && (p.Kind == api.KindRun || p.Kind == api.KindTimer) {
+			_, err = s.propose(ctx, req, "stop/"+string(p.ID), state.StopProcess{Process: p.ID, Reason: "the app was stopped"})
+			err = term.Unrefused(err) // it may have ended
+		}
+	}
+	return d, err
+}
+
+func (s *Server) startApp(ctx context.Context, v *state.View, a *api.App, call string) (*api.Deployment, error) {
+	if d, ok := s.deploymentOf(ctx, v, call); ok { // the call is a retry
+		return d, nil
+	}
+	target, ok := targetRelease(v, a)
+	if !ok || !target.Stopped {
+		return nil, api.Errorf(api.CodeConflict, "app %s is not stopped; see: slipway apps info %[1]s", a.Name)
+	}
+	req := s.request(ctx, call)
+	started, err := s.compileAgain(target, req, "start")
+	if err != nil {
+		return nil, err
+	}
+	return s.deployLike(ctx, req, target, started)
+}
+
+// deploymentOf returns the deployment that deployLike has made for a call.
+func (s *Server) deploymentOf(ctx context.Context, v *state.View, call string) (*api.Deployment, bool) {
+	return v.Deployment(s.request(ctx, call).ids.Deployment())
+}
+
+// deployLike deploys a release that has the code of an old one, whose hooks have run.
+func (s *Server) deployLike(ctx context.Context, req request, old, next *api.Release) (*api.Deployment, error) {
+	req = s.request(ctx, req.id) // its first ID, however many the release has taken
+	d, err := s.deployBack(ctx, next, req, api.ProposedChange{Kind: api.ProposeRollback, Release: old.ID})
+	if err != nil {
+		return nil, err
+	}
+	return d, s.carryPending(ctx, req, old.ID, next.ID)
+}
+
+// checkStarted refuses to run something in an app whose databases are stopped.
+func checkStarted(v *state.View, a *api.App) error {
+	if r, ok := targetRelease(v, a); ok && r.Stopped {
+		return api.Errorf(api.CodeConflict, "app %s is stopped; start it first: slipway apps start %[1]s", a.Name)
+	}
+	return nil
+}
