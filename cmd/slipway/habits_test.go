@@ -40,7 +40,7 @@ func TestHelpBeginsWithWhatToType(t *testing.T) {
 			t.Errorf("%s:\n%s", c.CommandPath(), help)
 		}
 		for _, sub := range c.Commands() {
-			if sub.IsAvailableCommand() && !strings.Contains(help, sub.Short) {
+			if sub.IsAvailableCommand() && shell.OtherWay(sub) == "" && !strings.Contains(help, sub.Short) {
 				t.Errorf("the help of %s lacks %s", c.CommandPath(), sub.Name())
 			}
 		}

@@ -13,6 +13,38 @@ import (
 // wrapLeast is the narrowest terminal on which there is room for the text of a flag beside its name.
 const wrapLeast = 60
 
+// firstHelp returns the help that fits a screen.
+func firstHelp(s *shell.Shell, root *cobra.Command) string {
+	text := root.Short + ".\n\n" + s.Paint(s.Out, shell.Bold, "Usage:") + " slipway COMMAND [-a APP]\n\n"
+	for name := range strings.FieldsSeq(daily) {
+		c, _, err := root.Find([]string{name})
+		if err != nil {
+			panic(err) // the names are constants
+		}
+		text += fmt.Sprintf("  %-12s %s\n", name, c.Short)
+	}
+	return text + "\nAll commands: slipway help --all    More about one: slipway COMMAND --help\n"
+}
+
+// setHelp gives the commands their help, and the command help its flag.
+func setHelp(s *shell.Shell, root *cobra.Command) {
+	all := false
+	root.SetHelpFunc(func(c *cobra.Command, _ []string) {
+		if c == root && !all {
+			fmt.Fprint(c.OutOrStdout(), firstHelp(s, c))
+			return
+		}
+		fmt.Fprint(c.OutOrStdout(), helpOf(s, c))
+	})
+	root.InitDefaultHelpCmd()
+	for _, c := range root.Commands() {
+		if c.Name() == "help" {
+			c.Flags().BoolVar(&all, "all", false, "list all commands, the global flags and the exit codes")
+			c.Example = "  slipway help --all\n  slipway help env set"
+		}
+	}
+}
+
 // helpOf returns the help of a command. It begins with what to type; the explanation follows.
 func helpOf(s *shell.Shell, c *cobra.Command) string {
 	var parts []string
@@ -29,6 +61,9 @@ func helpOf(s *shell.Shell, c *cobra.Command) string {
 	add("Examples:", c.Example)
 	if c.HasParent() {
 		add("", c.Long)
+	}
+	if other := shell.OtherWay(c); other != "" {
+		add("", "This is the same as: slipway "+other)
 	}
 	add("Also called:", indented(strings.Join(c.Aliases, ", ")))
 	for _, group := range c.Groups() {
@@ -63,7 +98,7 @@ func indented(text string) string { return "  " + text }
 func commandList(c *cobra.Command, group string) string {
 	var b strings.Builder
 	for _, sub := range c.Commands() {
-		if sub.GroupID == group && (sub.IsAvailableCommand() || sub.Name() == "help") {
+		if sub.GroupID == group && (sub.IsAvailableCommand() || sub.Name() == "help") && shell.OtherWay(sub) == "" {
 			fmt.Fprintf(&b, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 		}
 	}

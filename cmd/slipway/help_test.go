@@ -117,11 +117,11 @@ func TestHints(t *testing.T) {
 	c := newCLI(t)
 	for line, want := range map[string]string{
 		"lgos":                  `slipway has no command "lgos"; did you mean "logs"?`,
-		"rollback v1":           `slipway has no command "rollback"; did you mean: slipway releases rollback?`,
-		"stop web":              `slipway has no command "stop"; did you mean: slipway ps stop?`,
+		"undelete shop":         `slipway has no command "undelete"; did you mean: slipway apps undelete?`,
+		"stop web":              `slipway has no command "stop"; use: slipway apps stop`,
 		"cp a b":                "one of source and target must be in a process, as in web:/tmp, the other on this machine",
 		"scale web --count two": `--count takes a whole number, got "two"; see: slipway scale --help`,
-		"events --since 5":      `--since takes a time such as 90s, 10m or 1h, got "5"; see: slipway events --help`,
+		"events --since 5x":     `--since takes a time such as 90s, 10m or 7d, got "5x"; see: slipway events --help`,
 		"logs --follow=maybe":   `--follow takes true or false, got "maybe"; see: slipway logs --help`,
 	} {
 		if r := c.run(strings.Fields(line)...); r.code != shell.ExitUsage || r.err != "ERROR: "+want+"\n" {

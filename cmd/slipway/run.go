@@ -68,7 +68,7 @@ func rootCommand(s *shell.Shell) *cobra.Command {
 			"once, with `slipway login`. Then type the commands in the directory of your app, or name the app with -a.\n" +
 			shell.ExitCodes,
 		Example: "  slipway login rack.example.com:7420 --ca ca.crt\n  slipway init\n  slipway deploy\n  slipway open\n" +
-			"  slipway logs -s web\n  slipway why web",
+			"  slipway logs web\n  slipway why web",
 		SilenceErrors: true, SilenceUsage: true,
 		Args: shell.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -86,7 +86,6 @@ func rootCommand(s *shell.Shell) *cobra.Command {
 		},
 	}
 	root.SetFlagErrorFunc(shell.WrongFlag)
-	root.SetHelpFunc(func(c *cobra.Command, _ []string) { fmt.Fprint(c.OutOrStdout(), helpOf(s, c)) })
 	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version of this program, without asking a rack")
 	flags := root.PersistentFlags()
 	flags.StringVarP(&s.AppFlag, "app", "a", "", "name of the app (default: .slipway/app, or the name of the directory)")
@@ -114,6 +113,7 @@ func rootCommand(s *shell.Shell) *cobra.Command {
 			c.Example = "  slipway completion bash > /etc/bash_completion.d/slipway"
 		}
 	}
+	setHelp(s, root)
 	addTopics(root)
 	return root
 }

@@ -131,6 +131,21 @@ func TestProgressOnATerminal(t *testing.T) {
 	}
 }
 
+// TestABuildOnATerminalIsBrief: the lines of the builder come only on request, or with a failure.
+func TestABuildOnATerminalIsBrief(t *testing.T) {
+	c := newCLI(t)
+	c.servePages()
+	dir := c.app("hello", "web")
+	for flag, lines := range map[string]bool{"--wait": false, "--verbose": true, "--build-args=FAIL=1": true} {
+		tty := newTerminal(t, 24, 120)
+		last := map[bool]string{true: " is live", false: "ERROR"}[c.start(tty.tty, tty.tty, "deploy", dir, flag).end(t) == 0]
+		tty.screen.await(t, last)
+		if out := tty.screen.String(); strings.Contains(out, "#1 [1/2] FROM base") != lines {
+			t.Errorf("with %s:\n%s", flag, out)
+		}
+	}
+}
+
 // TestTablesOnATerminal: people get colours and the number of a release, scripts its ID. A terminal without a size
 // still shows progress.
 func TestTablesOnATerminal(t *testing.T) {

@@ -6,10 +6,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// topics are the headings in the help of slipway, with their commands.
+// daily are the commands that slipway shows by itself, in the order in which people need them.
+const daily = "login deploy open logs status why deployments rollback env resources scale run exec start apps console"
+
+// topics are the headings of `slipway help --all`, with their commands.
 var topics = []struct{ title, commands string }{
-	{"Build and deploy:", "build builds deploy git import init mcp pipeline previews promote proposals propose releases " +
-		"start test validate workflows"},
+	{"Build and deploy:", "build builds deploy deployments git import init mcp pipeline previews promote proposals " +
+		"propose releases rollback schema start test validate workflows"},
 	{"Your app:", "apps balancers cp domains env exec logs metrics network open proxy ps resources restart run " +
 		"scale services jobs timers top volumes operations"},
 	{"Find out why:", "alerts capacity events explain recommend risks status visit what-if why why-not"},

@@ -59,7 +59,7 @@ func (s CLI) addAddressCommand() *cobra.Command {
 		Run: func(ctx context.Context, args []string) error { return s.addAddress(ctx, args[0], o) },
 	})
 	c.Flags().StringVar((*string)(&o.Pool), "pool", "", "pool whose nodes get the clients (default \"default\")")
-	c.Flags().DurationVar(&o.TTL, "ttl", 0, "how long resolvers may keep the records of a name (default 1m)")
+	shell.DurationVar(c.Flags(), &o.TTL, "ttl", 0, "how long resolvers may keep the records of a name (default 1m)")
 	c.Flags().BoolVar(&o.Adopt, "adopt", false, "take over the records of the name that lead to nodes of the pool")
 	c.ValidArgsFunction = cobra.NoFileCompletions
 	return c

@@ -31,7 +31,8 @@ func (s CLI) appsCommand() *cobra.Command {
 			Example: "  slipway apps info hello", Args: shell.Between(0, 1),
 			Run: s.withApp(s.appInfo),
 		}),
-		s.deleteAppCommand(), s.undeleteAppCommand(), s.appVolumesCommand(),
+		s.deleteAppCommand(), s.undeleteAppCommand(), shell.SameAs("volumes", s.appVolumesCommand()),
+		s.stopAppCommand(), s.startAppCommand(), s.renameAppCommand(),
 		s.backupAppCommand(), s.appBackupsCommand(), s.restoreAppCommand(),
 		s.NewCommand(shell.Command{
 			Use: "cancel [NAME]", Names: shell.AppNames, Short: "Cancel the deployment in progress",

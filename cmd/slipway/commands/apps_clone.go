@@ -106,21 +106,35 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, r api.CloneRequest)
 	if err != nil {
 		return err
 	}
-	err = s.LongStep(fmt.Sprintf("Cloning %s to %s", r.Origin, r.Name), func(line *shell.Activity) (string, error) {
+	prepared := func(line *shell.Activity) error {
 		err := s.followOperation(ctx, rack, &op, line, func() bool { return op.Deployment != "" })
 		if op.Deployment == "" || op.Status == api.OperationCancelled {
-			err = cmp.Or(err, op.Err())
+			return cmp.Or(err, op.Err())
 		}
-		return s.Until(r.Expires), err
+		return err
+	}
+	err = s.LongStep(fmt.Sprintf("Cloning %s to %s", r.Origin, r.Name), func(line *shell.Activity) (string, error) {
+		if r.Data {
+			return s.Until(r.Expires), nil // the next step waits
+		}
+		return s.Until(r.Expires), prepared(line)
 	})
+	var got api.AppBackup
+	if err == nil && r.Data {
+		err = s.LongStep("Copying the data", func(line *shell.Activity) (string, error) {
+			err := prepared(line)
+			got = clonedData(ctx, rack, r.Name)
+			return partsLine(&got), err
+		})
+	}
+	if err == nil {
+		err = s.followCloneDeployment(ctx, rack, &op)
+	}
 	if err != nil {
 		return err
 	}
-	if err := s.followCloneDeployment(ctx, rack, &op); err != nil {
-		return err
-	}
 	if r.Data {
-		s.noteNotCloned(ctx, rack, r)
+		s.noteLeftOut(ctx, rack, r.Origin, &got, "note: the clone does not get the data of")
 	} else {
 		s.NoteVolumes(ctx, rack, r.Origin, "A clone does not get the files in volumes")
 	}
@@ -150,16 +164,15 @@ func (s CLI) followCloneDeployment(ctx context.Context, rack *client.Client, op 
 	return err
 }
 
-// noteNotCloned names the data of its origin that a clone has not got.
-func (s CLI) noteNotCloned(ctx context.Context, rack *client.Client, r api.CloneRequest) {
-	var got api.AppBackup
-	records, _ := rack.VolumeRecords(ctx, r.Name) // the command has done its work
+// clonedData returns the services of a clone that have got data.
+func clonedData(ctx context.Context, rack *client.Client, app api.AppName) (got api.AppBackup) {
+	records, _ := rack.VolumeRecords(ctx, app) // they are only named
 	for _, v := range records {
 		if v.Restore != nil {
-			got.Members = append(got.Members, api.BackupPart{Service: v.Service})
+			got.Members = append(got.Members, api.BackupPart{Service: v.Service, Status: api.BackupProved})
 		}
 	}
-	s.noteLeftOut(ctx, rack, r.Origin, &got, "note: the clone does not get the data of")
+	return got
 }
 
 // sayWhatStays names the domains that the clone does not have.

@@ -45,7 +45,7 @@ func (s CLI) pauseAppCommand() *cobra.Command {
 	})
 	f := c.Flags()
 	f.StringVarP(&service, "service", "s", "", "pause only this service")
-	f.DurationVar(&wait, "wait", wait, "how long a request waits, up to "+api.PauseWaitMax.String())
+	shell.DurationVar(f, &wait, "wait", wait, "how long a request waits, up to "+api.PauseWaitMax.String())
 	f.StringVar(&page, "page", "", "file with the page: HTML, JSON or plain text")
 	f.StringVar(&message, "message", "", "text for the page")
 	c.MarkFlagsMutuallyExclusive("page", "message")

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"strings"
 
@@ -19,6 +18,8 @@ import (
 type BuildFlags struct {
 	manifest, description string
 	args                  []string
+	port                  string // "" if it is not given
+	verbose               bool
 	Compose               source.ComposeFlags
 	noCache, development  bool
 	id                    bool
@@ -48,6 +49,8 @@ func (f *BuildFlags) add(flags *pflag.FlagSet) {
 	flags.StringVarP(&f.description, "description", "d", "",
 		"description of the build (default: the commit, if nothing is uncommitted)")
 	flags.StringArrayVar(&f.args, "build-args", nil, "a build argument, NAME=VALUE; may be repeated")
+	flags.StringVar(&f.port, "port", "", "for an app without a manifest: the port that it listens on, or 0 for none")
+	flags.BoolVar(&f.verbose, "verbose", false, "print the lines of the builder on a terminal too")
 	flags.BoolVar(&f.noCache, "no-cache", false, "do not use cached build steps")
 	flags.BoolVar(&f.development, "development", false, "build the stage named development")
 	flags.BoolVar(&f.id, "id", false, "print only the ID of the release to standard output")
@@ -115,7 +118,11 @@ func (s CLI) Build(
 	}
 	options.Promote, options.Rehearse = f.promote, f.rehearse
 	request := source.Request{Dir: dir, Name: f.manifest, Compose: f.Compose, Rack: rack, App: app}
-	m, err := source.Read(ctx, s.Shell, request)
+	changes, err := portChange(f.port)
+	if err != nil {
+		return b, err
+	}
+	m, err := s.readSource(ctx, request, changes)
 	if err != nil {
 		return b, err
 	}
@@ -130,6 +137,8 @@ func (s CLI) Build(
 	for _, note := range m.Notes() {
 		s.Say("%s", note)
 	}
+	s.sayHeld(m, app)
+	s.Verbose = f.verbose || f.development
 	if f.create {
 		if err := s.EnsureApp(ctx, rack, app); err != nil {
 			return b, err
@@ -150,10 +159,10 @@ func (s CLI) Build(
 	if f.description != "" {
 		description = f.description
 	}
-	err = s.Step("Starting build", func() (string, error) {
+	err = s.detail("Starting build", func() (string, error) {
 		b, err = rack.CreateBuild(ctx, app, client.Build{
 			Source: digest, Manifest: m.Text, ManifestFile: m.Name, Description: description, GitSHA: sha, Options: options,
-			Project: project,
+			Project: project, Held: m.Held,
 		})
 		return "", m.Explain(err)
 	})
@@ -161,51 +170,4 @@ func (s CLI) Build(
 		return b, err
 	}
 	return s.followBuild(ctx, rack, app, b)
-}
-
-// followBuild prints the log of a build until it has ended. After a reconnect, it does not print the same lines again.
-func (s CLI) followBuild(
-	ctx context.Context, rack *client.Client, app api.AppName, b api.BuildInfo,
-) (api.BuildInfo, error) {
-	id, printed := b.ID, 0
-	err := s.Retry(ctx, true, func(heard func()) error {
-		seen := 0
-		err := rack.WatchBuild(ctx, app, id, true, func(lines []api.LogLine) error {
-			heard()
-			for _, l := range lines {
-				if l.Stream != "system" {
-					seen++
-				}
-				if seen > printed || l.Stream == "system" {
-					s.Say("%s", shell.Clean(l.Text))
-				}
-			}
-			printed = max(printed, seen)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		ended, err := rack.Build(ctx, app, string(id))
-		if err == nil {
-			b = ended
-		}
-		return err
-	})
-	switch {
-	case ctx.Err() != nil && b.Promote:
-		s.printFollowHint("deployment", "deploy --attach", app)
-		return b, ctx.Err()
-	case ctx.Err() != nil:
-		s.printFollowHint("build", "builds logs "+string(id), app)
-		return b, ctx.Err()
-	case err != nil:
-		return b, err
-	}
-	if b.Status != api.BuildComplete {
-		return b, fmt.Errorf("build %s %s: %s", b.ID, b.Status, b.Failure)
-	}
-	s.Say("Build:   %s", b.ID)
-	s.Say("Release: %s", b.Release)
-	return b, nil
 }

@@ -26,12 +26,12 @@ func (s CLI) All() []*cobra.Command {
 		s.metricsCommand(), s.nodesCommand(), s.poolsCommand(), s.promoteCommand(), s.proxyCommand(), s.psCommand(),
 		s.rackCommand(), s.recommendCommand(), s.registriesCommand(), s.releasesCommand(), s.resourcesCommand(),
 		s.restartCommand(), s.risksCommand(), s.runCommand(), s.scaleCommand(), s.servicesCommand(), s.statusCommand(),
-		s.switchCommand(), s.alertsCommand(), s.logoutCommand(), s.openCommand(), s.whoamiCommand(),
-		s.teamsCommand(), s.loginsCommand(), s.visitCommand(),
+		shell.SameAs("context use", s.switchCommand()), s.alertsCommand(), s.logoutCommand(), s.openCommand(),
+		s.whoamiCommand(), s.teamsCommand(), s.loginsCommand(), s.visitCommand(),
 		s.jobsCommand(), s.operationsCommand(),
 		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
 		s.pipelineCommand(), s.proposeCommand(), s.proposalsCommand(), s.workflowsCommand(), s.mcpCommand(),
-		s.previewsCommand(),
+		s.previewsCommand(), s.schemaCommand(), s.deploymentsCommand(), s.rollbackCommand(),
 		s.addressesCommand(), s.volumesCommand(), s.whatIfCommand(), s.whyCommand(), s.whyNotCommand(),
 	}
 }

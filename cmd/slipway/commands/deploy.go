@@ -8,21 +8,25 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 )
 
 func (s CLI) deployCommand() *cobra.Command {
 	f := &BuildFlags{}
-	wait, attach := true, false
+	wait, attach, image := true, false, ""
 	c := s.NewCommand(shell.Command{
 		Use: "deploy [DIR]", Names: shell.DirectoryNames, Short: "Build a directory and deploy it",
 		Long: "Upload the source, build it, and switch the app to the new release without dropping a request. The\n" +
 			"command ends when every new copy is ready and the old release has stopped. If the new release does\n" +
 			"not become healthy, the rack rolls back to the old one and the command exits with 10.\n" +
 			"After the upload, the deployment runs on the rack, and continues if you interrupt this command. To\n" +
-			"follow it again, from any machine, use --attach.\n\n" + rehearseHelp,
-		Example: "  slipway deploy\n  slipway deploy -d \"fix the login\"\n  slipway deploy --rehearse\n  slipway deploy --attach",
-		Args:    shell.Between(0, 1),
+			"follow it again, from any machine, use --attach.\n\n" +
+			"A directory needs no manifest. The command then shows what `slipway init` would write, and the rack\n" +
+			"keeps that for the next deployments.\n\n" + rehearseHelp,
+		Example: "  slipway deploy\n  slipway deploy -d \"fix the login\"\n  slipway deploy --image nginx --port 80 -a site\n" +
+			"  slipway deploy --rehearse\n  slipway deploy --attach",
+		Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
 			dir := shell.Directory(args)
 			rack, app, err := s.OpenIn(ctx, dir)
@@ -36,6 +40,9 @@ func (s CLI) deployCommand() *cobra.Command {
 			if attach {
 				return s.attachDeployment(ctx, rack, app, PromoteFlags{Wait: wait, id: f.id})
 			}
+			if image != "" {
+				return s.deployImage(ctx, rack, app, image, f, PromoteFlags{Wait: wait, id: f.id})
+			}
 			f.promote, f.create = true, true
 			b, err := s.Build(ctx, rack, app, dir, f)
 			if err != nil {
@@ -46,8 +53,12 @@ func (s CLI) deployCommand() *cobra.Command {
 	})
 	f.add(c.Flags())
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the deployment has ended")
+	c.Flags().StringVar(&image, "image", "", "run this image instead of a directory")
 	c.Flags().BoolVar(&attach, "attach", false, "follow the newest deployment of the app instead of starting one")
 	c.Flags().BoolVar(&f.rehearse, "rehearse", false, rehearseUsage)
+	for _, other := range []string{"attach", "rehearse", "manifest", "build-args", "development", "description"} {
+		c.MarkFlagsMutuallyExclusive("image", other)
+	}
 	return c
 }
 
@@ -59,7 +70,7 @@ func (s CLI) AfterBuild(
 		return s.followProposal(ctx, rack, app, b.Proposal, p)
 	}
 	var d api.Deployment
-	err := s.Step("Promoting "+string(b.Release), func() (string, error) {
+	err := s.detail("Promoting "+string(b.Release), func() (string, error) {
 		if b.Deployment == "" {
 			return "", api.Errorf(api.CodeConflict, "build %s was not promoted: app %q is being deleted", b.ID, app)
 		}
@@ -95,17 +106,22 @@ func (s CLI) attachDeployment(ctx context.Context, rack *client.Client, app api.
 }
 
 // isTypo reports whether a name is close to that of an app. One that begins with such a name, as shop2 does, is meant.
+// So is one that differs only in a number, and one that is too short to have a slip.
 func isTypo(ctx context.Context, rack *client.Client, app api.AppName) bool {
+	const shortest = 3
+	letters := func(name api.AppName) string { return digits.ReplaceAllString(string(name), "") }
 	apps, _ := rack.Apps(ctx) // the next call fails too
 	var known []string
 	for _, a := range apps {
-		if strings.HasPrefix(string(app), string(a.Name)) {
+		if strings.HasPrefix(string(app), string(a.Name)) || letters(a.Name) == letters(app) {
 			return false
 		}
 		known = append(known, string(a.Name))
 	}
-	return api.Nearest(string(app), known) != ""
+	return len(app) >= shortest && api.Nearest(string(app), known) != ""
 }
+
+var digits = pattern.New(`[0-9]+`)
 
 // EnsureApp creates an app if it does not exist, unless its name was given with -a and looks like a typo of an
 // existing one.

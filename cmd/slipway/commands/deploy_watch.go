@@ -44,7 +44,7 @@ func (s CLI) WatchDeployment(ctx context.Context, rack *client.Client, app api.A
 		return fmt.Errorf("%w; the deployment continues, follow it with: slipway deploy --attach -a %s", err, app)
 	}
 	if last.Deployment.Status != api.DeploySucceeded {
-		return s.deploymentFailed(ctx, last)
+		return s.deploymentFailed(ctx, last, s.nameRelease(ctx, rack, app, last.Deployment.Previous))
 	}
 	refused := s.reportUnmet(ctx, rack, last)
 	switch {
@@ -64,9 +64,19 @@ func (s CLI) printFollowHint(what, command string, app api.AppName) {
 	fmt.Fprintf(s.Err, "The %s continues; follow it with: slipway %s -a %s\n", what, command, app)
 }
 
+// nameRelease returns how a message calls a release: by its number on a terminal, and else by its ID.
+func (s CLI) nameRelease(ctx context.Context, rack *client.Client, app api.AppName, id api.ReleaseID) string {
+	if s.brief() && id != "" {
+		if r, err := rack.Release(ctx, app, string(id)); err == nil {
+			return fmt.Sprintf("v%d", r.Number)
+		}
+	}
+	return "release " + string(id)
+}
+
 // deploymentFailed prints the details of a deployment that did not succeed, and returns its error.
-func (s CLI) deploymentFailed(ctx context.Context, u api.DeploymentUpdate) error {
-	err := &shell.ExitError{Code: shell.ExitRolledBack, Err: deploymentError(u)}
+func (s CLI) deploymentFailed(ctx context.Context, u api.DeploymentUpdate, previous string) error {
+	err := &shell.ExitError{Code: shell.ExitRolledBack, Err: deploymentError(u, previous)}
 	if s.JSON {
 		if err := s.printWithError(ctx, u.Deployment, err); err != nil {
 			return err
@@ -86,6 +96,9 @@ func (s CLI) printWithError(ctx context.Context, d api.Deployment, err error) er
 
 // printURLs prints the URLs of the services after a successful deployment.
 func (s CLI) printURLs(u api.DeploymentUpdate) error {
+	if u.Release.Stopped {
+		return s.Println(fmt.Sprintf("%s is stopped; to start it: slipway apps start %[1]s", u.Deployment.App))
+	}
 	for _, service := range u.Services {
 		how := shell.FormatDuration(deployDuration(u.Deployment))
 		end := receiptOf(u.Deployment, service)
@@ -96,6 +109,9 @@ func (s CLI) printURLs(u api.DeploymentUpdate) error {
 		text := fmt.Sprintf("%s (%d/%d, %s)", live, end.Ready, end.Count, how)
 		if service.URL != "" {
 			text += " " + service.URL
+		}
+		if s.brief() && len(service.Domains) > 0 {
+			text += ", " + strings.Join(service.Domains, ", ")
 		}
 		if slices.ContainsFunc(u.Processes, func(p api.ProcessInfo) bool {
 			return p.Service == service.Name && p.Kind == api.KindRun && p.Command == string(api.HookOnce)
@@ -129,8 +145,8 @@ func deployDuration(d api.Deployment) time.Duration {
 	return d.Ended.Sub(d.Created)
 }
 
-// deploymentError returns the error for a deployment that did not succeed.
-func deploymentError(u api.DeploymentUpdate) error {
+// deploymentError returns the error for a deployment that did not succeed. previous names the release before.
+func deploymentError(u api.DeploymentUpdate, previous string) error {
 	d := u.Deployment
 	why := d.Cause
 	if d.Failure != nil && !d.Stranded {
@@ -143,7 +159,7 @@ func deploymentError(u api.DeploymentUpdate) error {
 	switch {
 	case d.Status == api.DeploySuperseded, d.Stranded:
 	case d.Previous != "":
-		text += fmt.Sprintf("; release %s is active again", d.Previous)
+		text += "; " + previous + " is active again"
 	default:
 		text += "; there is no release to go back to"
 	}

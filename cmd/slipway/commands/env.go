@@ -48,6 +48,7 @@ func (s CLI) envCommand() *cobra.Command {
 			Run: func(ctx context.Context, args []string) error { return s.getEnv(ctx, release, args[0]) },
 		}),
 		s.envSetCommand(&release), s.envUnsetCommand(&release), s.envEditCommand(&release),
+		s.sharedEnvCommand(),
 	)
 	return c
 }
@@ -70,6 +71,7 @@ func (s CLI) envSetCommand(release *string) *cobra.Command {
 			"replaced.\n" +
 			"With a value such as @ssm:/slipway/shop/password or @secret:slipway/shop/db#password, the value itself\n" +
 			"stays at AWS, in the account that `slipway aws` shows. Processes get it when they start.\n" +
+			"@shared:NAME and @store:STORE/PATH are values that several apps share; see `slipway env shared`.\n" +
 			"With --promote, the change is deployed with the build that runs now. A newer build that nobody has\n" +
 			"promoted gets the change too, but is not deployed. With --release, the change starts from the build\n" +
 			"and environment of that release.\n" +
@@ -188,6 +190,7 @@ func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange
 		return s.Println(string(r.ID))
 	}
 	return s.Print(r, func() error {
+		s.sayUnused(ctx, rack, app, r.ID, change.Set)
 		next := "promote"
 		if r.Build == "" {
 			next = "deploy"
@@ -195,6 +198,21 @@ func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange
 		fmt.Fprintf(s.Err, "Deploy it with: slipway %s -a %s\n", next, app)
 		return nil
 	})
+}
+
+// sayUnused warns of variables that were just set, and that the manifest gives to no service.
+func (s CLI) sayUnused(
+	ctx context.Context, rack *client.Client, app api.AppName, id api.ReleaseID, set map[string]string,
+) {
+	r, _ := rack.Release(ctx, app, string(id)) // the deployment says it too
+	unused := slices.DeleteFunc(r.Unused, func(name string) bool {
+		_, is := set[name]
+		return !is
+	})
+	if len(unused) > 0 {
+		fmt.Fprintf(s.Err, "WARNING: no service gets %s; add to the manifest: environment: [%[1]s]\n",
+			strings.Join(unused, ", "))
+	}
 }
 
 // printNewerBuild mentions a newer build that is not deployed with this release.

@@ -48,7 +48,7 @@ func (s CLI) eventsCommand() *cobra.Command {
 		return s.events(c.Context(), q, "")
 	}
 	c.Flags().BoolVar(&all, "all", false, "events of the whole rack, not of one app")
-	c.Flags().DurationVar(&since, "since", 0, "print the events since this long ago")
+	shell.DurationVar(c.Flags(), &since, "since", 0, "print the events since this long ago")
 	c.Flags().IntVar(&last, "last", 0, "print this many past events")
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "continue with new events after the past ones")
 	return c

@@ -80,7 +80,7 @@ func (s CLI) addGitHostCommand() *cobra.Command {
 	f.StringVar(&h.Name, "name", "", "name of the host (default: its kind)")
 	f.Int64Var(&h.AppID, "app-id", 0, "the ID of the GitHub App")
 	f.StringArrayVar(&h.Allow, "allow", nil, "repositories that deployers may connect, such as acme/*; may be repeated")
-	f.DurationVar(&h.Poll, "poll", 0, "how often the rack asks about each repository (default 1m)")
+	shell.DurationVar(f, &h.Poll, "poll", 0, "how often the rack asks about each repository (default 1m)")
 	f.StringVar(&h.HookURL, "hook-url", "", "where the host reaches the servers (default: the published console)")
 	f.StringVar(&roots, "ca", "", "file with the CA certificates, in PEM, that verify the host")
 	return c

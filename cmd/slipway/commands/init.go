@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,7 +29,7 @@ func (s CLI) initCommand() *cobra.Command {
 			"write what it needs to run on a rack: slipway.yml, a Dockerfile and .dockerignore. The command shows which\n" +
 			"file led to each decision, and what you should check. It also takes over the files of Heroku, Fly.io,\n" +
 			"Render and Railway, and the services of a Compose file; of one for development, only the databases. It\n" +
-			"never changes a file that exists.",
+			"never changes a file that exists. For an app whose manifest the rack holds, it writes that one.",
 		Example: "  slipway init\n  slipway init services/api --program cmd/api", Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
 			dir := shell.Directory(args)
@@ -73,6 +76,11 @@ func (s CLI) init(ctx context.Context, dir, program string, checks ...string) er
 	if err := noManifest(root); err != nil {
 		return err
 	}
+	if held := s.heldFor(ctx, dir); held != nil && program == "" {
+		same := detect.Decision{What: "all as it is deployed", From: "the manifest that the rack holds"}
+		doc := written{Decisions: []detect.Decision{same}}
+		return s.writeFiles(root, dir, doc, held.Files, held.Manifest)
+	}
 	options := s.askGit(ctx, dir)
 	options.Program = program
 	p, err := detect.Look(root.FS(), options)
@@ -103,33 +111,66 @@ func noManifest(root *os.Root) error {
 	return nil
 }
 
-func (s CLI) writeProposal(root *os.Root, dir string, p *detect.Proposal) error {
-	text, dockerfile, ignore := p.Manifest(), "Dockerfile", ".dockerignore"
-	if p.Build.Dockerfile == detect.Beside {
-		dockerfile, ignore = detect.Beside, detect.Beside+ignore
+// heldFor returns the manifest that the rack holds for the app of a directory, or nil. It has what people have added.
+func (s CLI) heldFor(ctx context.Context, dir string) *api.Held {
+	ctx, cancel := context.WithTimeout(ctx, askRackMax)
+	defer cancel()
+	rack, app, err := s.OpenIn(ctx, dir)
+	if err != nil {
+		return nil
 	}
+	known, err := rack.Manifest(ctx, app)
+	if err != nil || known.Held == nil || !known.Held.Settled || s.CheckGuess(ctx, rack, app, dir) != nil {
+		return nil
+	}
+	return known.Held
+}
+
+func (s CLI) writeProposal(root *os.Root, dir string, p *detect.Proposal) error {
+	text := p.Manifest()
 	if _, err := manifest.Load(text, manifest.Options{SkipRequired: true}); err != nil {
 		return fmt.Errorf("the files of this app lead to a manifest that is not valid: %w", err)
 	}
-	doc := written{Dir: p.Dir, Wrote: []string{}, Kept: []string{}, Decisions: p.Decisions, Checks: p.Checks}
-	for _, f := range []struct{ name, text string }{
-		{dockerfile, p.Dockerfile}, {ignore, p.Ignore}, {"slipway.yml", text},
-	} {
-		err := create(root, f.name, f.text)
-		switch {
-		case f.text == "" || errors.Is(err, fs.ErrExist):
-			doc.Kept = append(doc.Kept, f.name)
+	dockerfile, ignore := p.FileNames()
+	return s.writeFiles(root, dir, written{Dir: p.Dir, Decisions: p.Decisions, Checks: p.Checks},
+		map[string]string{dockerfile: p.Dockerfile, ignore: p.Ignore}, text)
+}
+
+// writeFiles writes a manifest and the files beside it, all or none. One without a text is that of the app.
+func (s CLI) writeFiles(root *os.Root, dir string, doc written, beside map[string]string, text string) error {
+	names := slices.SortedFunc(maps.Keys(beside), func(a, b string) int { return len(a) - len(b) }) // the Dockerfile first
+	files := map[string]string{manifest.FileNames()[0]: manifest.SchemaLine + text}
+	maps.Copy(files, beside)
+	doc.Wrote, doc.Kept = []string{}, []string{}
+	for _, name := range append(names, manifest.FileNames()[0]) {
+		switch err := create(root, name, files[name]); {
+		case files[name] == "" || errors.Is(err, fs.ErrExist):
+			doc.Kept = append(doc.Kept, name)
 		case err != nil:
-			for _, name := range doc.Wrote {
-				err = errors.Join(err, root.Remove(name))
+			for _, wrote := range doc.Wrote {
+				err = errors.Join(err, root.Remove(wrote))
 			}
-			return fmt.Errorf("write %s: %w", f.name, err)
+			return fmt.Errorf("write %s: %w", name, err)
 		default:
-			doc.Wrote = append(doc.Wrote, f.name)
+			doc.Wrote = append(doc.Wrote, name)
 		}
 	}
 	s.nameApp(root, dir, &doc)
+	writeSchema(root, &doc)
 	return s.Print(doc, func() error { return s.printWritten(doc) })
+}
+
+// writeSchema writes the file that the first line of the manifest names. It is the same in every project.
+func writeSchema(root *os.Root, doc *written) {
+	err := root.MkdirAll(path.Dir(manifest.SchemaFile), 0o755)
+	if err == nil {
+		err = create(root, manifest.SchemaFile, string(manifest.Schema()))
+	}
+	if err == nil {
+		doc.Wrote = append(doc.Wrote, manifest.SchemaFile)
+	} else if !errors.Is(err, fs.ErrExist) {
+		doc.Checks = append(doc.Checks, "editors cannot check the manifest: "+err.Error())
+	}
 }
 
 // create writes a new file. It never replaces one.

@@ -41,7 +41,7 @@ func (s CLI) initFromCompose(ctx context.Context, dir string, flags source.Compo
 	}
 	defer root.Close()
 	name := manifest.FileNames()[0]
-	if err := create(root, name, m.Text); err != nil {
+	if err := create(root, name, manifest.SchemaLine+m.Text); err != nil {
 		return true, fmt.Errorf("write %s: %w", name, err)
 	}
 	doc := written{Wrote: []string{name}, Kept: []string{}, Checks: append([]string{}, m.Compose.Notes...)}
@@ -52,6 +52,7 @@ func (s CLI) initFromCompose(ctx context.Context, dir string, flags source.Compo
 		doc.Checks = append(doc.Checks, fmt.Sprintf("%s has no values for %s. To give them to the app, deploy once with: "+
 			"slipway deploy -m %s", name, strings.Join(set, ", "), m.Name))
 	}
+	writeSchema(root, &doc)
 	doc.Checks = append(doc.Checks, detect.Review(root.FS(), s.askGit(ctx, dir), m.Name, m.Text)...)
 	return true, s.Print(doc, func() error { return s.printWritten(doc) })
 }

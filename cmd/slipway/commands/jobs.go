@@ -221,11 +221,14 @@ func failuresText(j api.JobInfo) string {
 func (s CLI) jobsLogsCommand() *cobra.Command {
 	var c *cobra.Command
 	var task int
-	var follow bool
+	var follow, noFollow bool
 	c = s.jobCommand("logs", "Print the output of a job",
 		"Print what the tasks of a job have written, in all their tries, for as long as the nodes keep it.",
 		func(ctx context.Context, rack *client.Client, j api.JobInfo) error {
 			q := api.LogQuery{App: j.App, Job: j.ID, Previous: true, Follow: follow}
+			if follow && noFollow {
+				return shell.Usage("use either --follow or --no-follow")
+			}
 			if c.Flags().Changed("task") {
 				q.Task = &task
 				if task < 0 || task >= j.Tasks {
@@ -243,6 +246,7 @@ func (s CLI) jobsLogsCommand() *cobra.Command {
 		})
 	c.Flags().IntVar(&task, "task", 0, "only this task")
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "follow new log lines until the job has ended")
+	c.Flags().BoolVar(&noFollow, "no-follow", false, "do not follow new log lines, as without --follow")
 	return c
 }
 

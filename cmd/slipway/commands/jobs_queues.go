@@ -76,7 +76,7 @@ func (s CLI) setQueueCommand() *cobra.Command {
 		Run: func(ctx context.Context, args []string) (err error) {
 			q.Name = api.QueueName(args[0])
 			if memory != "" {
-				if q.Memory, err = parseMemory(memory); err != nil {
+				if q.Memory, err = shell.ParseMemory(memory); err != nil {
 					return err
 				}
 			}
@@ -91,7 +91,7 @@ func (s CLI) setQueueCommand() *cobra.Command {
 		},
 	})
 	c.Flags().IntVar(&q.Tasks, "tasks", 0, "how many tasks may run at once")
-	c.Flags().Int64Var((*int64)(&q.CPU), "cpu", 0, "how much processor time they may reserve; 1000 is one core")
+	c.Flags().Var((*shell.CPU)(&q.CPU), "cpu", "how much CPU they may reserve: "+shell.CPUUsage)
 	c.Flags().StringVar(&memory, "memory", "", "how much memory they may reserve, such as 64GiB")
 	c.Flags().IntVar(&q.PerNode, "per-node", 0, "how many may run on one node")
 	c.Flags().IntVar(&q.Priority, "priority", 0, "from -100 to 100; the tasks of a higher one start first")

@@ -57,7 +57,7 @@ func (s CLI) jobsRunCommand() *cobra.Command {
 	flags.IntVar(&f.Tries, "tries", 0, "how often each task is tried (default 1)")
 	flags.Var(&f.timeout, "timeout", "how long one try may run; 0s means the manifest's, or 24h")
 	flags.Var(&f.deadline, "deadline", "how long the whole job may take, with its waits; 0s means the manifest's, or no limit")
-	flags.Int64Var((*int64)(&f.CPU), "cpu", 0, "processor time for each task; 1000 is one core")
+	flags.Var((*shell.CPU)(&f.CPU), "cpu", "CPU for each task: "+shell.CPUUsage)
 	flags.StringVar(&f.memory, "memory", "", "memory for each task, such as 512 or 2GiB")
 	flags.IntVar(&f.GPUs, "gpu", 0, "GPUs for each task")
 	flags.StringVar((*string)(&f.Pool), "pool", "", "the pool whose nodes run the tasks")
@@ -81,7 +81,7 @@ func (f *jobFlags) read(flags *pflag.FlagSet, args []string) (dir string, err er
 	}
 	f.Timeout, f.Deadline = time.Duration(f.timeout), time.Duration(f.deadline)
 	if f.memory != "" {
-		if f.Memory, err = parseMemory(f.memory); err != nil {
+		if f.Memory, err = shell.ParseMemory(f.memory); err != nil {
 			return "", err
 		}
 	}

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/api/machine"
 	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 )
@@ -22,17 +24,14 @@ func (s CLI) loginCommand() *cobra.Command {
 			"the rack has a login provider, and are asked for a token if not. Otherwise the token is read from\n" +
 			"standard input, so that it stays out of the history of your shell. An admin creates it with\n" +
 			"`slipway tokens create`. --ca is /var/lib/slipway/server/machine/trust.pem on each server; copy it from\n" +
-			"there. It is not secret.",
+			"there. It is not secret. An invitation has a line with all of this: `slipway tokens invite`.",
 		Example: "  slipway login rack.example.com:7420 --ca ca.crt\n  slipway login rack.example.com:7420 --ca ca.crt < token",
 		Args:    shell.Between(1, 1),
 		Run: func(ctx context.Context, args []string) error {
 			target := client.Context{Addr: args[0], Token: token}
-			if ca != "" {
-				pem, err := shell.ReadText(ca)
-				if err != nil {
-					return shell.Usage("read the CA: %w", err)
-				}
-				target.CA = string(pem)
+			var err error
+			if target.CA, err = readCA(ctx, ca, target.Addr); err != nil {
+				return err
 			}
 			if browser && token != "" {
 				return shell.Usage("--browser gets a token from the login provider; leave out --token")
@@ -41,10 +40,27 @@ func (s CLI) loginCommand() *cobra.Command {
 		},
 	})
 	c.Flags().StringVar(&name, "name", "", "name for the rack on this machine (default: its own name)")
-	c.Flags().StringVar(&ca, "ca", "", "file with the certificate of the rack CA")
+	c.Flags().StringVar(&ca, "ca", "", "file with the certificate of the rack CA, or sha256: and its fingerprint")
 	c.Flags().StringVar(&token, "token", "", "the token, instead of standard input")
 	c.Flags().BoolVar(&browser, "browser", false, "log in through the login provider, also without a terminal")
 	return c
+}
+
+// readCA returns the certificate that the flag --ca stands for; "" for none.
+func readCA(ctx context.Context, flag, addr string) (string, error) {
+	if fingerprint, ok := strings.CutPrefix(flag, "sha256:"); ok {
+		ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+		defer cancel()
+		return machine.FetchCA(ctx, addr, strings.ToLower(fingerprint))
+	}
+	if flag == "" {
+		return "", nil
+	}
+	pem, err := shell.ReadText(flag)
+	if err != nil {
+		return "", shell.Usage("read the CA: %w", err)
+	}
+	return string(pem), nil
 }
 
 func (s CLI) login(ctx context.Context, name string, target client.Context, browser bool) error {

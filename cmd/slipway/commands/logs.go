@@ -31,15 +31,20 @@ func (s CLI) logsCommand() *cobra.Command {
 	f := logFlags{since: "2m", query: api.LogQuery{Follow: true, Previous: true}}
 	var c *cobra.Command
 	c = s.NewCommand(shell.Command{
-		Use: "logs", Short: "Print, search and follow the logs of an app",
+		Use: "logs [SERVICE]", Names: shell.ServiceNames, Args: shell.Between(0, 1),
+		Short: "Print, search and follow the logs of an app",
 		Long: "Print the recent log lines of an app, and follow new ones, also those of processes that start later.\n" +
 			"With --filter, print only log lines that contain a text. The nodes search for it, also in the logs of\n" +
 			"processes that are gone.\n\n" +
 			"--since and --until take how long ago (10m, 3d), a date or a time in UTC (\"2026-01-31 14:30\", 14:30,\n" +
 			"yesterday). Control characters are removed unless you use --raw.",
-		Example: "  slipway logs\n  slipway logs -n 100\n  slipway logs -s web --since 1h --no-follow\n  slipway logs --filter ERROR\n" +
+		Example: "  slipway logs\n  slipway logs -n 100\n  slipway logs web --since 1h --no-follow\n  slipway logs --filter ERROR\n" +
 			"  slipway logs --since 3d --until yesterday --filter 'status=5\\d\\d' --regexp",
-		Run: func(ctx context.Context, _ []string) error {
+		Run: func(ctx context.Context, args []string) error {
+			if named := api.ServiceName(shell.First(args)); named != "" && f.query.Service != "" && named != f.query.Service {
+				return shell.Usage("you named two services: %q and -s %q", named, f.query.Service)
+			}
+			f.query.Service = cmp.Or(f.query.Service, api.ServiceName(shell.First(args)))
 			f.sinceSet, f.followed = c.Flags().Changed("since"), c.Flags().Changed("follow")
 			if c.Flags().Changed("last") && f.last < 1 {
 				return shell.Usage("--last must be 1 or more, got %d", f.last)
@@ -63,7 +68,7 @@ func (s CLI) logsCommand() *cobra.Command {
 		},
 	})
 	q := &f.query
-	c.Flags().StringVarP((*string)(&q.Service), "service", "s", "", "only this service")
+	c.Flags().StringVarP((*string)(&q.Service), "service", "s", "", "the same as SERVICE")
 	c.Flags().StringVar((*string)(&q.Process), "process", "", "only this process")
 	c.Flags().StringVar(&f.release, "release", "", "only processes of this release")
 	c.Flags().StringVar(&q.Filter, "filter", "", "only log lines that contain this text")

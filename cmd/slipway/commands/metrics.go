@@ -72,7 +72,7 @@ func (s CLI) metricsCommand() *cobra.Command {
 			return g.service(ctx, strings.Join(args, ""))
 		},
 	})
-	c.Flags().DurationVar(&since, "since", since, "how far back the graphs go")
+	shell.DurationVar(c.Flags(), &since, "since", since, "how far back the graphs go")
 	c.Flags().StringVar(&query, "query", "", "a query in PromQL")
 	c.Flags().BoolVar(&everywhere, "rack-wide", false, "metrics of all apps and of the rack")
 	return c

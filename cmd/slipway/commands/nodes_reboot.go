@@ -46,7 +46,7 @@ func (s CLI) rebootCommand() *cobra.Command {
 	})
 	c.Flags().BoolVar(&all, "all", false, "reboot all nodes and servers")
 	c.Flags().StringVar(&in.Run, "run", "", "command for sh that runs on each machine first, without a terminal")
-	c.Flags().DurationVar(&in.Grace, "grace", 30*time.Second,
+	shell.DurationVar(c.Flags(), &in.Grace, "grace", 30*time.Second,
 		"least time from the start of a drain to the reboot, for load balancers and DNS to notice")
 	c.Flags().BoolVar(&in.Downtime, "allow-downtime", false, "reboot a node also if some of its processes cannot leave it")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")

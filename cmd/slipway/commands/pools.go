@@ -74,7 +74,7 @@ func (s CLI) setPoolCommand() *cobra.Command {
 	c.Flags().StringVar(&f.growth.URL, "url", "", "address of the webhook")
 	c.Flags().StringVar(&f.growth.Group, "group", "", "name of the Auto Scaling group")
 	c.Flags().StringVar(&f.secretFile, "secret-file", "", "file with the token that the webhook expects")
-	c.Flags().DurationVar(&f.growth.Idle, "idle", pools.IdleDefault,
+	shell.DurationVar(c.Flags(), &f.growth.Idle, "idle", pools.IdleDefault,
 		"how long a machine must not be needed before it is removed")
 	c.Flags().Float64Var(&f.growth.Price, "price", 0, "what a machine costs a month")
 	c.Flags().StringSliceVar(&f.targets, "target-groups", nil,

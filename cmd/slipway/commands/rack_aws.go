@@ -61,7 +61,7 @@ func placeFlags(c *cobra.Command, at *stack.Place) {
 	c.Flags().StringVar(&at.Name, "name", "main", "name of the rack; its stack is slipway-NAME")
 	c.Flags().StringVar(&at.Region, "region", "", "region such as eu-west-1 (default: that of your AWS profile)")
 	c.Flags().StringVar(&at.Endpoint, "endpoint", "", "URL of a service with the same API (default: AWS)")
-	c.Flags().DurationVar(&at.Timeout, "timeout", 45*time.Minute, "how long each wait for AWS or the rack may take")
+	shell.DurationVar(c.Flags(), &at.Timeout, "timeout", 45*time.Minute, "how long each wait for AWS or the rack may take")
 }
 
 func (s CLI) installAWS(ctx context.Context, at stack.Place, set *stack.Settings, dry bool) error {

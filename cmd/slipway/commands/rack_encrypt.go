@@ -58,7 +58,7 @@ func (s CLI) encryptCommand() *cobra.Command {
 	})
 	off.Flags().BoolVar(&force, "force", false, "switch off although nodes are behind NAT")
 	for _, word := range []*cobra.Command{on, off} {
-		word.Flags().DurationVar(&limit, "timeout", encryptMax, "how long to wait; the rack goes on switching afterwards")
+		shell.DurationVar(word.Flags(), &limit, "timeout", encryptMax, "how long to wait; the rack goes on switching afterwards")
 		c.AddCommand(word)
 	}
 	return c

@@ -79,5 +79,5 @@ func reachFlags(c *cobra.Command, r *machines.Reach) {
 
 func sshFlags(c *cobra.Command, options *machines.Options, timeout time.Duration) {
 	c.Flags().StringVar(&options.SSHConfig, "ssh-config", "", "configuration file for ssh (default: your own)")
-	c.Flags().DurationVar(&options.Timeout, "timeout", timeout, "how long each wait for a machine or the rack may take")
+	shell.DurationVar(c.Flags(), &options.Timeout, "timeout", timeout, "how long each wait for a machine or the rack may take")
 }

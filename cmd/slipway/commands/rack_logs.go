@@ -36,7 +36,7 @@ func (s CLI) rackLogsCommand() *cobra.Command {
 	})
 	c.Flags().StringVar(&filter, "filter", "", "only log lines that contain this text")
 	c.Flags().BoolVar(&only, "lines", false, "only what the servers, agents and routers log, no events")
-	c.Flags().DurationVar(&since, "since", since, "how far back to start")
+	shell.DurationVar(c.Flags(), &since, "since", since, "how far back to start")
 	c.Flags().BoolVarP(&follow, "follow", "f", follow, "follow new events")
 	c.Flags().BoolVar(&noFollow, "no-follow", false, "do not follow new events")
 	return c

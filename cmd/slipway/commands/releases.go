@@ -17,9 +17,9 @@ func (s CLI) releasesCommand() *cobra.Command {
 	limit := 0
 	list := func(ctx context.Context, _ []string) error { return s.listReleases(ctx, limit) }
 	c := s.NewCommand(shell.Command{
-		Use: "releases", Short: "List and compare releases, and roll back", Run: list,
+		Use: "releases", Short: "List and compare releases", Run: list,
 		Long:    "List the releases of an app, newest first.",
-		Example: "  slipway releases\n  slipway releases rollback v3\n  slipway releases diff",
+		Example: "  slipway releases\n  slipway releases diff",
 	})
 	c.PersistentFlags().IntVarP(&limit, "limit", "l", 20, "how many to list; 0 lists all")
 	c.AddCommand(
@@ -33,8 +33,8 @@ func (s CLI) releasesCommand() *cobra.Command {
 			Args:    shell.Between(0, 1),
 			Run:     func(ctx context.Context, args []string) error { return s.releaseManifest(ctx, shell.First(args)) },
 		}),
-		s.newPromoteCommand(),
-		s.rollbackCommand(),
+		shell.SameAs("promote", s.newPromoteCommand()),
+		s.rollbackReleaseCommand(),
 		s.createFromCommand(),
 		s.diffCommand(),
 	)

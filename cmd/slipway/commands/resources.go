@@ -57,6 +57,7 @@ func (s CLI) resourcesCommand() *cobra.Command {
 			Example: "  slipway resources console database",
 			Run:     s.withResource(s.enterResource),
 		}),
+		s.addResourceCommand(),
 		s.exportResourceCommand(), s.importResourceCommand(), s.copyResourceCommand(), s.moveResourceCommand(),
 		s.proxyResourceCommand(), s.failoverCommand(), s.upgradeResourceCommand(), s.passwordCommand(),
 		s.deleteResourceCommand(), s.backupResourceCommand(), s.backupsCommand(), s.restoreResourceCommand(),

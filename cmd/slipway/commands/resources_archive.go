@@ -44,7 +44,7 @@ func (f pointFlags) moment(now time.Time, named []string, changed func(flag stri
 func parseMoment(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	if length, ok := strings.CutSuffix(text, " ago"); ok {
-		if d, err := time.ParseDuration(length); err == nil && d > 0 {
+		if d, err := api.ParseDuration(length); err == nil && d > 0 {
 			return now.Add(-d).UTC(), nil
 		}
 	}

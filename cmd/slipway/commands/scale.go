@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,29 +11,34 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 )
 
 func (s CLI) scaleCommand() *cobra.Command {
-	var n, cpu int
+	var n int
+	var cpu api.MilliCPU
 	var memory string
 	reset, wait := false, true
 	c := s.NewCommand(shell.Command{
-		Use: "scale [SERVICE[=COUNT]]", Names: shell.ServiceNames, Short: "Show or change how many copies of a service run",
-		Long: "Show how many copies of each service run, or change this for one service. Your change overrides the\n" +
+		Use: "scale [SERVICE[=COUNT]...]", Names: shell.ServiceNames,
+		Short: "Show or change how many copies of a service run",
+		Long: "Show how many copies of each service run, or change this. Your change overrides the\n" +
 			"manifest, in later releases too, until you use --reset. A count that you set also turns off\n" +
 			"autoscaling; --min and --max change its limits, and turn it on again. The command ends when the new\n" +
-			"number of copies is ready and the others are gone.\n" +
-			"--cpu is in thousandths of a core, --memory in MiB or with a unit.",
-		Example: "  slipway scale\n  slipway scale web=3\n  slipway scale web --count 3 --memory 1GiB\n  slipway scale web --reset",
-		Args:    shell.Between(0, 1),
+			"number of copies is ready and the others are gone.",
+		Example: "  slipway scale\n  slipway scale web=3 worker=1\n  slipway scale web --cpu 0.5 --memory 1GiB\n  slipway scale web --reset",
+		Args: func(c *cobra.Command, args []string) error {
+			if !slices.ContainsFunc(args, func(arg string) bool { return !strings.Contains(arg, "=") }) {
+				return nil
+			}
+			return shell.Between(0, 1)(c, args)
+		},
 	})
 	c.Flags().IntVar(&n, "count", 0, "number of copies")
 	least := c.Flags().Int("min", 0, "fewest copies of a service that is autoscaled")
 	most := c.Flags().Int("max", 0, "most copies of a service that is autoscaled")
-	c.Flags().IntVar(&cpu, "cpu", 0, "thousandths of a core per copy")
-	c.Flags().StringVar(&memory, "memory", "", "memory per copy")
+	c.Flags().Var((*shell.CPU)(&cpu), "cpu", "CPU per copy: "+shell.CPUUsage)
+	c.Flags().StringVar(&memory, "memory", "", "memory per copy, in MiB or with a unit")
 	c.Flags().BoolVar(&reset, "reset", false, "go back to the values in the manifest")
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the copies are ready")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -47,15 +53,17 @@ func (s CLI) scaleCommand() *cobra.Command {
 			change.Max = most
 		}
 		if c.Flags().Changed("cpu") {
-			milli := api.MilliCPU(cpu)
-			change.CPU = &milli
+			change.CPU = &cpu
 		}
 		if memory != "" {
-			bytes, err := parseMemory(memory)
+			bytes, err := shell.ParseMemory(memory)
 			if err != nil {
 				return err
 			}
 			change.Memory = &bytes
+		}
+		if len(args) > 1 {
+			return s.scaleSeveral(c.Context(), args, change, wait)
 		}
 		return s.scale(c.Context(), shell.First(args), change, wait)
 	}
@@ -92,6 +100,34 @@ func (s CLI) scale(ctx context.Context, service string, change client.Scale, wai
 		return err
 	}
 	return s.Print(info, shell.Nothing)
+}
+
+// scaleSeveral gives several services their counts. It checks all of them first.
+func (s CLI) scaleSeveral(ctx context.Context, pairs []string, change client.Scale, wait bool) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	infos, counts := make([]api.ServiceInfo, len(pairs)), make([]int, len(pairs))
+	for i, pair := range pairs {
+		name, n, _ := strings.Cut(pair, "=")
+		if counts[i], err = strconv.Atoi(n); err != nil || counts[i] < 0 || change != (client.Scale{}) {
+			return shell.Usage("for several services, scale takes SERVICE=COUNT and no other values, got %q", pair)
+		}
+		if infos[i], err = s.convergedService(ctx, rack, app, api.ServiceName(name)); err != nil {
+			return err
+		}
+	}
+	for i, info := range infos {
+		err := s.Step("Scaling "+string(info.Name), func() (_ string, err error) {
+			infos[i], err = s.applyScale(ctx, rack, app, info.Name, client.Scale{Count: &counts[i]}, wait)
+			return "", err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return s.Print(infos, shell.Nothing)
 }
 
 // applyScale changes the scale of a service and can wait until it is reached. If the CPU or memory changes, that
@@ -149,21 +185,4 @@ func (s CLI) printScale(ctx context.Context, rack *client.Client, app api.AppNam
 	return s.Print(shown, func() error {
 		return s.Table([]string{"SERVICE", "DESIRED", "READY", "CPU", "MEMORY", "OVERRIDE"}, rows)
 	})
-}
-
-var memoryRule = pattern.New(`^([0-9]+(?:\.[0-9]+)?)\s*([kKmMgGtT]?)([iI]?[bB]?)$`)
-
-// parseMemory parses an amount of memory. A plain number is in MiB, and units are powers of 1024.
-func parseMemory(text string) (api.Bytes, error) {
-	m := memoryRule.FindStringSubmatch(text)
-	if m == nil || m[2] == "" && m[3] != "" {
-		return 0, shell.Usage("memory %q is not valid; write 512, 512MiB or 1.5GiB", text)
-	}
-	n, err := strconv.ParseFloat(m[1], 64)
-	unit := map[string]api.Bytes{"": api.MiB, "k": api.KiB, "m": api.MiB, "g": api.GiB,
-		"t": api.TiB}[strings.ToLower(m[2])]
-	if err != nil || n*float64(unit) > float64(1<<60) {
-		return 0, shell.Usage("memory %q is too much", text)
-	}
-	return api.Bytes(n * float64(unit)), nil
 }

@@ -24,10 +24,10 @@ func (s CLI) servicesCommand() *cobra.Command {
 			Use: "list", Short: "List services", Long: "List the services of the active release.",
 			Example: "  slipway services list", Run: list,
 		}),
-		s.newRestartCommand(shell.Command{
+		shell.SameAs("restart", s.newRestartCommand(shell.Command{
 			Use: "restart SERVICE", Short: "Restart a service", Example: "  slipway services restart web",
 			Args: shell.Between(1, 1),
-		}),
+		})),
 	)
 	return c
 }

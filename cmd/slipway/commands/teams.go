@@ -14,7 +14,6 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	scalars "slipway/manifest/values"
 )
 
 func (s CLI) teamsCommand() *cobra.Command {
@@ -76,7 +75,7 @@ func (s CLI) putTeamCommand(about shell.Command, create bool) *cobra.Command {
 	}
 	c = s.NewCommand(about)
 	f := c.Flags()
-	f.String("cpu", "", "CPU that its apps may reserve; 1000 is one core")
+	f.String("cpu", "", "CPU that its apps may reserve: "+shell.CPUUsage)
 	f.String("memory", "", "memory that they may reserve, such as 8GiB")
 	f.String("disk", "", "disk space that they may reserve, such as 100GiB")
 	f.String("gpus", "", "GPUs that they may reserve")
@@ -99,7 +98,7 @@ func setQuota(t *api.Team, flags *pflag.FlagSet) error {
 		t.Privileged, _ = flags.GetBool("privileged") // the flag has this type
 	}
 	for _, err := range []error{
-		setLimit(&q.CPU, flags, "cpu", wholeNumber), setLimit(&q.Memory, flags, "memory", quotaSize),
+		setLimit(&q.CPU, flags, "cpu", quotaCPU), setLimit(&q.Memory, flags, "memory", quotaSize),
 		setLimit(&q.Disk, flags, "disk", quotaSize), setLimit(&q.GPUs, flags, "gpus", wholeNumber),
 		setLimit(&q.Apps, flags, "apps", wholeNumber), setLimit(&q.Previews, flags, "previews", wholeNumber),
 		setLimit(&q.Priority, flags, "priority", wholeNumber), setLimit(&q.Series, flags, "series", wholeNumber),
@@ -111,7 +110,7 @@ func setQuota(t *api.Team, flags *pflag.FlagSet) error {
 	return nil
 }
 
-// wholeNumber and quotaSize return a limit, or what the text should be.
+// wholeNumber, quotaCPU and quotaSize return a limit, or what the text should be.
 func wholeNumber(text string) (n int64, want string) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 && n <= math.MaxInt32 {
 		return n, ""
@@ -119,9 +118,16 @@ func wholeNumber(text string) (n int64, want string) {
 	return 0, "a whole number"
 }
 
+func quotaCPU(text string) (n int64, want string) {
+	if cpu, err := api.ParseCPU(text); err == nil && cpu <= math.MaxInt32 {
+		return int64(cpu), ""
+	}
+	return 0, shell.CPUUsage
+}
+
 func quotaSize(text string) (n int64, want string) {
-	size, ok := scalars.ParseBytes(text)
-	if _, bare := strconv.ParseFloat(text, 64); text != "0" && (!ok || bare == nil) {
+	size, err := api.ParseSize(text, 0)
+	if err != nil && text != "0" {
 		return 0, "a size with a unit, such as 512MiB or 8GiB"
 	}
 	return int64(size), ""

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -28,7 +29,7 @@ func (s CLI) tokensCommand() *cobra.Command {
 	for _, one := range []*cobra.Command{c, lister} {
 		one.Flags().BoolVar(&all, "all", false, "include the tokens of machines")
 	}
-	c.AddCommand(lister, s.createTokenCommand(), s.NewCommand(shell.Command{
+	c.AddCommand(lister, s.createTokenCommand(), s.inviteCommand(), s.NewCommand(shell.Command{
 		Use: "remove TOKEN", Names: shell.TokenNames, Short: "Remove a token", Args: shell.Between(1, 1),
 		Loss:    shell.Loses("Token %s stops working at once, and for good."),
 		Example: "  slipway tokens remove ci",
@@ -39,9 +40,35 @@ func (s CLI) tokensCommand() *cobra.Command {
 	return c
 }
 
+// tokenFlags are the flags that describe a new token.
+type tokenFlags struct {
+	role, expires string
+	apps, teams   []string
+}
+
+func (f *tokenFlags) add(flags *pflag.FlagSet) {
+	flags.StringVar(&f.role, "role", "", "admin, deployer, proposer or viewer")
+	flags.StringArrayVarP(&f.apps, "app", "a", nil, "limit it to this app; may be repeated (default: all apps)")
+	flags.StringArrayVar(&f.teams, "team", nil, "limit it to the apps of this team, beside --app; may be repeated")
+	flags.StringVar(&f.expires, "expires", "", "when it expires: 90d, 12h (default: never)")
+}
+
+func (f *tokenFlags) token(name string) (t client.NewToken, err error) {
+	t.Name, t.Role = name, f.role
+	for _, app := range f.apps {
+		t.Apps = append(t.Apps, api.AppName(app))
+	}
+	for _, team := range f.teams {
+		t.Teams = append(t.Teams, api.TeamName(team))
+	}
+	if t.Life, err = shell.ParseLife(f.expires); err == nil && t.Role == "" {
+		err = shell.Usage("--role is missing: admin, deployer, proposer or viewer")
+	}
+	return t, err
+}
+
 func (s CLI) createTokenCommand() *cobra.Command {
-	t, expires, secretOnly := client.NewToken{}, "", false
-	var apps, teams []string
+	f, secretOnly := tokenFlags{}, false
 	c := s.NewCommand(shell.Command{
 		Use: "create NAME", Short: "Create a token", Args: shell.Between(1, 1),
 		Long: "Create a token and print its secret. It is shown only once. The audit log names the holder of the\n" +
@@ -49,29 +76,56 @@ func (s CLI) createTokenCommand() *cobra.Command {
 		Example: "  slipway tokens create ann --role admin\n  slipway tokens create ci --role deployer --app hello --app shop --expires 90d\n" +
 			"  slipway tokens create wall --role viewer --json",
 		Run: func(ctx context.Context, args []string) error {
-			t.Name = args[0]
-			for _, app := range apps {
-				t.Apps = append(t.Apps, api.AppName(app))
-			}
-			for _, team := range teams {
-				t.Teams = append(t.Teams, api.TeamName(team))
-			}
-			var err error
-			if t.Life, err = shell.ParseLife(expires); err != nil {
+			t, err := f.token(args[0])
+			if err != nil {
 				return err
-			}
-			if t.Role == "" {
-				return shell.Usage("--role is missing: admin, deployer, proposer or viewer")
 			}
 			return s.createToken(ctx, t, secretOnly)
 		},
 	})
-	c.Flags().StringVar(&t.Role, "role", "", "admin, deployer, proposer or viewer")
-	c.Flags().StringArrayVarP(&apps, "app", "a", nil, "limit it to this app; may be repeated (default: all apps)")
-	c.Flags().StringArrayVar(&teams, "team", nil, "limit it to the apps of this team, beside --app; may be repeated")
-	c.Flags().StringVar(&expires, "expires", "", "when it expires: 90d, 12h (default: never)")
+	f.add(c.Flags())
 	c.Flags().BoolVar(&secretOnly, "secret-only", false, "print nothing but the secret to standard output")
 	return c
+}
+
+func (s CLI) inviteCommand() *cobra.Command {
+	f := tokenFlags{}
+	c := s.NewCommand(shell.Command{
+		Use: "invite NAME", Short: "Invite a colleague with a link", Args: shell.Between(1, 1),
+		Long: "Print a link that works once, within seven days. It opens the console, and shows one line that logs\n" +
+			"the CLI in. Only your colleague sees the token. A second invitation with the name replaces the first.",
+		Example: "  slipway tokens invite ann --role deployer --team shop",
+		Run: func(ctx context.Context, args []string) error {
+			t, err := f.token(args[0])
+			if err != nil {
+				return err
+			}
+			return s.invite(ctx, t)
+		},
+	})
+	f.add(c.Flags())
+	return c
+}
+
+func (s CLI) invite(ctx context.Context, t client.NewToken) error {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	address, err := s.consoleAddress(ctx, rack, false)
+	if err != nil {
+		return err
+	}
+	link, err := rack.Invite(ctx, t)
+	if err != nil {
+		return err
+	}
+	at := address + "/console/sign-in#" + link.Secret
+	return s.Print(map[string]any{"url": at, "expires": link.Expires.UTC()}, func() error {
+		fmt.Fprintf(s.Err, "Send this link to %s. It works once, until %s.\n", t.Name,
+			link.Expires.UTC().Format(shell.StampLayout))
+		return s.Println(at)
+	})
 }
 
 func (s CLI) listTokens(ctx context.Context, all bool) error {
@@ -110,6 +164,10 @@ func tokenApps(t api.Token) string {
 
 func (s CLI) expiry(t api.Token) string {
 	switch {
+	case !t.Invited.IsZero() && s.Now().Before(t.Invited):
+		return "invited"
+	case !t.Invited.IsZero():
+		return "invitation expired"
 	case t.Expires.IsZero():
 		return "never"
 	case !s.Now().Before(t.Expires):

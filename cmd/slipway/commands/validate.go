@@ -15,22 +15,23 @@ import (
 )
 
 func (s CLI) validateCommand() *cobra.Command {
-	name, flags := "", source.ComposeFlags{}
+	name, strict, flags := "", false, source.ComposeFlags{}
 	c := s.NewCommand(shell.Command{
 		Use: "validate [DIR]", Short: "Check a manifest without a rack",
 		Long: "Check the manifest of a directory, and show how the rack reads it: the dialect, warnings and\n" +
 			"services. Variables in the manifest get their values from the environment of this command.",
 		Example: "  slipway validate\n  slipway validate -m convox.yml --json", Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
-			return s.validate(ctx, source.Request{Dir: shell.Directory(args), Name: name, Compose: flags})
+			return s.validate(ctx, source.Request{Dir: shell.Directory(args), Name: name, Compose: flags}, strict)
 		},
 	})
 	c.Flags().StringVarP(&name, "manifest", "m", "", source.ManifestUsage)
+	c.Flags().BoolVar(&strict, "strict", false, "fail also for warnings")
 	flags.Add(c.Flags())
 	return c
 }
 
-func (s CLI) validate(ctx context.Context, r source.Request) error {
+func (s CLI) validate(ctx context.Context, r source.Request, strict bool) error {
 	file, err := source.Read(ctx, s.Shell, r)
 	if problems, ok := errors.AsType[*manifest.Problems](err); ok {
 		return errors.Join(s.Print(refusal{cmp.Or(r.Name, compose.Find(r.Dir)), problems}, shell.Nothing), err)
@@ -54,6 +55,9 @@ func (s CLI) validate(ctx context.Context, r source.Request) error {
 			err = &manifest.Problems{Warnings: m.Warnings, List: []manifest.Problem{{Message: refused.Error()}}}
 		}
 	}
+	if err == nil {
+		err = checkWarnings(m, strict)
+	}
 	if err = file.Explain(err); err != nil {
 		if problems, ok := errors.AsType[*manifest.Problems](err); ok {
 			report := func() error { return s.printWarnings(problems.Warnings) } // a typo often explains an error
@@ -69,6 +73,18 @@ func (s CLI) validate(ctx context.Context, r source.Request) error {
 		doc.ComposeNotes = file.Compose.Notes
 	}
 	return s.Print(doc, func() error { return s.printManifest(file, m) })
+}
+
+// checkWarnings refuses what a deployment refuses too, and with strict all other warnings.
+func checkWarnings(m *manifest.Manifest, strict bool) error {
+	if !strict || len(m.Warnings) == 0 {
+		return m.CheckSlips()
+	}
+	all := &manifest.Problems{}
+	for _, w := range m.Warnings {
+		all.List = append(all.List, manifest.Problem(w))
+	}
+	return all
 }
 
 // validated is the JSON output for a valid manifest; docs/manifest-json.md lists its fields.

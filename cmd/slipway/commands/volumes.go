@@ -24,7 +24,7 @@ func (s CLI) volumesCommand() *cobra.Command {
 		Example: "  slipway volumes -a shop\n  slipway volumes restore web\n  slipway volumes move web --node n2",
 	})
 	c.AddCommand(
-		s.NewCommand(shell.Command{Use: "list", Short: "List volumes and their generations", Long: long,
+		s.addVolumeCommand(), s.NewCommand(shell.Command{Use: "list", Short: "List volumes and their generations", Long: long,
 			Example: "  slipway volumes list", Run: list}),
 		s.backUpVolumesCommand(), s.volumeBackupsCommand(), s.restoreVolumesCommand(), s.moveVolumesCommand(),
 		s.giveUpCommand(), s.revertCommand(), s.pruneVolumesCommand(),

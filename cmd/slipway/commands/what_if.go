@@ -60,22 +60,29 @@ func (s CLI) whatIfNodeCommand() *cobra.Command {
 }
 
 func (s CLI) whatIfAddCommand() *cobra.Command {
-	cpu, n := 0, 1
-	var memory, pool string
+	n := 1
+	var cpu, memory, pool string
 	var labels []string
 	c := s.NewCommand(shell.Command{
 		Use: "add", Short: "Show what happens if nodes join",
-		Long: "Show what would happen if nodes joined. --cpu is in cores, --memory in MiB or with a unit. What you\n" +
-			"leave out is as on the existing nodes, where they agree. The disk is as large as the smallest one.",
+		Long: "Show what would happen if nodes joined. What you leave out is as on the existing nodes, where they\n" +
+			"agree. The disk is as large as the smallest one. No node has a part of a core, so --cpu 4 is four.",
 		Example: "  slipway what-if node add --cpu 4 --memory 8192\n  slipway what-if node add --cpu 16 --memory 64GiB --pool front --label zone=a --count 3",
 		Run: func(ctx context.Context, _ []string) error {
-			bytes, err := parseMemory(memory)
+			bytes, err := shell.ParseMemory(memory)
 			if err != nil {
 				return err
 			}
+			cores, err := api.ParseCPU(cpu)
+			if err != nil {
+				return shell.Usage("--cpu: %w", err)
+			}
+			if _, err := strconv.Atoi(cpu); err == nil && cores < 1000 {
+				cores *= 1000
+			}
 			nodes := client.NewNodes{Count: n, Pool: api.PoolName(pool), Labels: map[string]string{}}
 			// the rack checks the range
-			nodes.Capacity = api.Amount{CPU: api.MilliCPU(max(-1, min(cpu, 1<<30))) * 1000, Memory: bytes}
+			nodes.Capacity = api.Amount{CPU: cores, Memory: bytes}
 			for _, label := range labels {
 				name, value, ok := strings.Cut(label, "=")
 				if !ok || name == "" {
@@ -86,7 +93,7 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 			return s.whatIf(ctx, "", client.WhatIf{AddNodes: &nodes})
 		},
 	})
-	c.Flags().IntVar(&cpu, "cpu", 0, "cores per node")
+	c.Flags().StringVar(&cpu, "cpu", "0", "cores per node")
 	c.Flags().StringVar(&memory, "memory", "0", "memory per node")
 	c.Flags().StringVar(&pool, "pool", "", "pool of the new nodes (default: default)")
 	c.Flags().StringArrayVar(&labels, "label", nil, "label of the new nodes, NAME=VALUE; may be repeated")
@@ -132,13 +139,13 @@ func (s CLI) whatIfDeployCommand() *cobra.Command {
 			dir := shell.Directory(args)
 			app, err := s.AppIn(dir)
 			r := source.Request{Dir: dir, Name: name, App: app}
-			if err == nil && source.IsCompose(dir, name, s.Env) {
+			if err == nil {
 				r.Rack, err = s.Connect(ctx)
 			}
 			if err != nil {
 				return err
 			}
-			m, err := source.Read(ctx, s.Shell, r)
+			m, err := s.readSource(ctx, r, nil)
 			if err != nil {
 				return err
 			}

@@ -3,6 +3,7 @@ package detect
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -49,6 +50,22 @@ func inline(pairs ...string) string {
 		return ""
 	}
 	return "{" + strings.Join(out, ", ") + "}"
+}
+
+// FileNames returns the names of the Dockerfile and of the ignore list.
+func (p *Proposal) FileNames() (dockerfile, ignore string) {
+	if p.Build.Dockerfile == Beside {
+		return Beside, Beside + ".dockerignore"
+	}
+	return "Dockerfile", ".dockerignore"
+}
+
+// Files returns the texts of these two by their names, without those that the app has.
+func (p *Proposal) Files() map[string]string {
+	dockerfile, ignore := p.FileNames()
+	files := map[string]string{dockerfile: p.Dockerfile, ignore: p.Ignore}
+	maps.DeleteFunc(files, func(_, text string) bool { return text == "" })
+	return files
 }
 
 // Manifest returns the text of the manifest.

@@ -225,7 +225,8 @@ func (l *detector) ownPort(s stack) {
 			l.listen(port, from)
 			return
 		}
-		l.check("%s has no EXPOSE: set the port of web in slipway.yml, if it answers requests", d.file)
+		l.PortCheck = d.file + " has no EXPOSE: set the port of web in slipway.yml, if it answers requests"
+		l.check("%s", l.PortCheck)
 	}
 }
 

@@ -30,6 +30,8 @@ type Proposal struct {
 	Decisions []Decision
 	// Checks are sentences about what the user should look at.
 	Checks []string
+	// PortCheck is the one of them that asks for the port; "" if there is none.
+	PortCheck string
 	// doubts are those of them that hold however the source is run.
 	doubts []string
 }

@@ -53,21 +53,27 @@ func (s *Shell) Confirm(ctx context.Context, question string) error {
 	if Terminal(s.In) == nil {
 		return Usage("this needs confirmation: add --yes, or run it on a terminal")
 	}
-	fmt.Fprintf(s.Err, "%s [y/N] ", question)
+	answer, err := s.Ask(ctx, question+" [y/N]")
+	if a := strings.ToLower(answer); err == nil && a != "y" && a != "yes" {
+		return fmt.Errorf("not confirmed; nothing was changed")
+	}
+	return err
+}
+
+// Ask prints a question, and returns the line that follows.
+func (s *Shell) Ask(ctx context.Context, question string) (string, error) {
+	fmt.Fprintf(s.Err, "%s ", question)
 	answer := make(chan string, 1)
 	go func() { // keeps reading after an interrupt
 		line, _ := bufio.NewReader(s.In).ReadString('\n') // no answer means no
-		answer <- strings.ToLower(strings.TrimSpace(line))
+		answer <- strings.TrimSpace(line)
 	}()
 	select {
 	case <-ctx.Done():
 		fmt.Fprintln(s.Err)
-		return ctx.Err()
+		return "", ctx.Err()
 	case a := <-answer:
-		if a != "y" && a != "yes" {
-			return fmt.Errorf("not confirmed; nothing was changed")
-		}
-		return nil
+		return a, nil
 	}
 }
 

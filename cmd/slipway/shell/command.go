@@ -144,6 +144,18 @@ func (s *Shell) NewCommand(v Command) *cobra.Command {
 	return c
 }
 
+// sameAs is the annotation of a command that does what another one does.
+const sameAs = "same as"
+
+// SameAs marks a command as the second way to do something. It works, but the help shows only the other one.
+func SameAs(other string, c *cobra.Command) *cobra.Command {
+	c.Annotations = map[string]string{sameAs: other}
+	return c
+}
+
+// OtherWay returns what SameAs was given for a command, or "".
+func OtherWay(c *cobra.Command) string { return c.Annotations[sameAs] }
+
 // NoArgs is for commands without arguments. An argument is usually a mistyped subcommand, so the error suggests one.
 func NoArgs(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
@@ -168,7 +180,8 @@ func WrongFlag(c *cobra.Command, err error) error {
 	hint := cmp.Or(knownHint(c, []string{flagOf(err)}), "see: "+c.CommandPath()+" --help")
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		takes := map[string]string{
-			"bool": "true or false", "duration": "a time such as 90s, 10m or 1h", "float64": "a number", "int": "a whole number",
+			"bool": "true or false", "duration": "a time such as 90s, 10m or 7d", "float64": "a number",
+			"int": "a whole number", "cpu": CPUUsage,
 		}[e.GetFlag().Value.Type()]
 		if takes != "" {
 			err = fmt.Errorf("--%s takes %s, got %q", e.GetFlag().Name, takes, e.GetValue())

@@ -3,9 +3,7 @@ package shell
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -111,26 +109,4 @@ func UnsupportedCommands() map[string]string {
 	}
 }
 
-// Period is a duration flag. A plain number means seconds, as in Convox.
-type Period time.Duration
-
-// String implements pflag.Value.
-func (p *Period) String() string { return time.Duration(*p).String() }
-
-// Type implements pflag.Value.
-func (p *Period) Type() string { return "duration" }
-
-// Set implements pflag.Value.
-func (p *Period) Set(text string) error {
-	if _, err := strconv.Atoi(text); err == nil {
-		text += "s"
-	}
-	d, err := time.ParseDuration(text)
-	*p = Period(d)
-	return err
-}
-
-var (
-	_ pflag.Value = noopFlag{}
-	_ pflag.Value = new(Period)
-)
+var _ pflag.Value = noopFlag{}

@@ -38,7 +38,7 @@ var foreign = []struct{ commands, hint string }{
 	{"ps:type, ps:resize, dyno:type, dyno:resize, scale vm, scale memory", "use: slipway scale SERVICE --memory 1024"},
 	{"ps:autoscale, autoscale", "set limits and a target in the manifest (scale); see docs/scheduling.md"},
 	{"ps:restart, dyno:restart, apps restart, machine restart, machines restart", "use: slipway restart"},
-	{"app stop", "use: slipway scale SERVICE=0"},
+	{"app stop, stop", "use: slipway apps stop"},
 	{"app start", "use: slipway scale --reset SERVICE"},
 	{"app remove", "use: slipway apps remove NAME"},
 	{"app version, app images, apps releases", "use: slipway releases"},

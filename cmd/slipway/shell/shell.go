@@ -32,6 +32,8 @@ type Shell struct {
 	Version string
 	// Quiet moves progress to standard error, for commands that print one ID.
 	Quiet bool
+	// Verbose makes a terminal get all that a pipe gets of a build.
+	Verbose bool
 	// WroteJSON is set when a JSON document was written, so that an error does not write another one.
 	WroteJSON bool
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"slipway/api/pattern"
+	"slipway/api"
 )
 
 // timeLayouts are the forms of a time. Those without a zone are in UTC, as everything that the command prints.
@@ -22,15 +22,6 @@ var (
 	yearlessLayouts = []string{"Jan 2 15:04:05", "Jan 2 15:04", "Jan 2", "2 Jan 15:04:05", "2 Jan 15:04", "2 Jan"}
 	clockLayouts    = []string{"15:04:05", "15:04", "3:04PM", "3PM"}
 )
-
-// period is one part of a duration in words: 2 days, 1h, 90min.
-var period = pattern.New(`^(\d+(?:\.\d+)?) ?([a-z]+)(?:,? (?:and )?)?`)
-
-var periods = map[string]time.Duration{
-	"ms": time.Millisecond, "s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute,
-	"min": time.Minute, "minute": time.Minute, "h": time.Hour, "hr": time.Hour, "hour": time.Hour, "d": 24 * time.Hour,
-	"day": 24 * time.Hour, "w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
-}
 
 // ParseTime reads a time as people type it: how long ago ("10m", "3d", "2 hours ago"; a plain number is seconds), a
 // date with or without a time, a time of the day, or "yesterday 14:00". "0" is the zero time.
@@ -65,23 +56,8 @@ func parseAgo(text string) (total time.Duration, ok bool) {
 	if text == "now" {
 		return 0, true
 	}
-	for text != "" {
-		part := period.FindStringSubmatch(text)
-		if part == nil {
-			return 0, false
-		}
-		unit, known := periods[part[2]]
-		if !known {
-			unit, known = periods[strings.TrimSuffix(part[2], "s")]
-		}
-		n, err := strconv.ParseFloat(part[1], 64)
-		if !known || err != nil || n*float64(unit) > float64(100*365*24*time.Hour) {
-			return 0, false
-		}
-		total += time.Duration(n * float64(unit))
-		text = text[len(part[0]):]
-	}
-	return total, total > 0
+	total, err := api.ParseDuration(text)
+	return total, err == nil && total > 0 && total < 100*365*24*time.Hour
 }
 
 // parseDate reads a date, a time of the day, or both. text is in upper case.

@@ -41,6 +41,8 @@ type source struct {
 	configs map[string]bool
 	// omit are paths that are left out whatever the ignore lists say, with all below them that is not kept.
 	omit []string
+	// held are the files that the rack holds and the directory lacks, by name. They are sent as if it had them.
+	held map[string]string
 	// keepGit sends the .git directory too, which is left out by default.
 	keepGit bool
 	// spoolMax is the largest archive that is kept in memory, so that the source is not packed twice: once for the
@@ -96,7 +98,7 @@ func openSource(dir string, keep ...string) (*source, error) {
 func (s *source) useImageIgnores(stanzas []*api.BuildSpec) error {
 	var own []*patternmatcher.PatternMatcher
 	for _, b := range stanzas {
-		ignore, err := readIgnore(s.dir, cmp.Or(b.Dockerfile, "Dockerfile")+ignoreFile)
+		ignore, err := s.readIgnore(cmp.Or(b.Dockerfile, "Dockerfile") + ignoreFile)
 		if filepath.Clean(b.Path) != "." || errors.Is(err, fs.ErrNotExist) {
 			ignore, err = s.ignores[0], nil
 		}
@@ -117,6 +119,11 @@ func readIgnore(dir, name string) (*patternmatcher.PatternMatcher, error) {
 	if missing != nil && !errors.Is(missing, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read %s: %w", name, missing)
 	}
+	m, err := parseIgnore(name, text)
+	return m, cmp.Or(err, missing)
+}
+
+func parseIgnore(name string, text []byte) (*patternmatcher.PatternMatcher, error) {
 	patterns, err := ignorefile.ReadAll(bytes.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
@@ -125,7 +132,7 @@ func readIgnore(dir, name string) (*patternmatcher.PatternMatcher, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	return m, missing
+	return m, nil
 }
 
 // readText is readInside for texts, which PowerShell writes as UTF-16.

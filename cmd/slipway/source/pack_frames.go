@@ -2,6 +2,7 @@ package source
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -34,8 +35,9 @@ type entry struct {
 type batch struct {
 	entries []entry
 	last    bool
-	frames  chan []byte // closed after the last
-	packed  packed      // complete when frames is closed
+	held    map[string]string // follow the entries of the last one
+	frames  chan []byte       // closed after the last
+	packed  packed            // complete when frames is closed
 }
 
 // pack writes the archive and returns what is in it, without the digest. The same files give the same bytes. They are
@@ -85,7 +87,7 @@ func send[T any](ctx context.Context, to chan<- T, v T) error {
 func (s *source) eachBatch(ctx context.Context, see func(*batch) error) error {
 	var entries []entry
 	end := func(last bool) error {
-		b := &batch{entries: entries, last: last, frames: make(chan []byte, 2)}
+		b := &batch{entries: entries, last: last, held: s.held, frames: make(chan []byte, 2)}
 		entries = nil
 		return see(b)
 	}
@@ -115,7 +117,7 @@ func (b *batch) pack(ctx context.Context, z *zstd.Encoder, m *modes) error {
 		}
 	}
 	if b.last {
-		if err := t.Close(); err != nil {
+		if err := cmp.Or(writeHeld(t, b.held), t.Close()); err != nil {
 			return err
 		}
 	}

@@ -26,6 +26,11 @@ type ManifestFile struct {
 	// Compose is what the text was written from; nil if it is that of the file.
 	Compose *compose.App
 
+	// Held is set if the source has no manifest, so that the rack holds this one.
+	Held *api.Held
+	// Proposal says how it was made from the source just now; nil if the rack had it.
+	Proposal *Proposal
+
 	newest string // the release whose variables Compose knows
 }
 
@@ -69,7 +74,11 @@ func (m ManifestFile) Check() error {
 		return nil
 	}
 	o := manifest.Options{Env: m.env(), SkipRequired: true, AllowPrivileged: true}
-	if _, err := manifest.Load(m.Text, o); err != nil {
+	loaded, err := manifest.Load(m.Text, o)
+	if err == nil {
+		err = loaded.CheckSlips()
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", m.Name, m.Explain(err))
 	}
 	return nil
@@ -117,6 +126,9 @@ func open(dir string, m ManifestFile, args []string) (*source, error) {
 		return nil, nil
 	}
 	src, err := openSource(dir, append(m.requiredFiles(stanzas), pages...)...)
+	if err == nil && m.Held != nil {
+		err = src.addHeld(m.Held.Files)
+	}
 	if err == nil {
 		err = errors.Join(src.useImageIgnores(stanzas), src.keepConfigs(configs))
 	}

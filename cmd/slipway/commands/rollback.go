@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,22 +18,39 @@ const codeOnlyUsage = "keep the variables of the active release"
 func (s CLI) rollbackCommand() *cobra.Command {
 	p, codeOnly := PromoteFlags{}, false
 	c := s.NewCommand(shell.Command{
-		Use: "rollback RELEASE", Names: shell.ReleaseNames, Short: "Roll back to an earlier release",
+		Use: "rollback [RELEASE]", Names: shell.ReleaseNames, Short: "Roll back to an earlier release",
 		Long: "Create a new release with the build and environment of an earlier one, and deploy it. The releases\n" +
 			"in between are kept. The command names the variables that change, and later deployments keep their\n" +
-			"old values. With --code-only, the variables stay as they are, such as a key that you have replaced.",
-		Example: "  slipway releases rollback v3\n  slipway releases rollback v3 --code-only", Args: shell.Between(1, 1),
-		Run: func(ctx context.Context, args []string) error { return s.rollback(ctx, args[0], codeOnly, p) },
+			"old values. With --code-only, the variables stay as they are, such as a key that you have replaced.\n" +
+			"Without RELEASE, it is the one that was live before the present one.",
+		Example: "  slipway rollback\n  slipway rollback v3 --code-only", Args: shell.Between(0, 1),
+		Run: func(ctx context.Context, args []string) error {
+			return s.rollback(ctx, shell.First(args), codeOnly, p)
+		},
 	})
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
 	c.Flags().BoolVar(&codeOnly, "code-only", false, codeOnlyUsage)
 	return c
 }
 
+// rollbackReleaseCommand is the same below releases. It needs its argument, so that a script whose variable is empty
+// fails.
+func (s CLI) rollbackReleaseCommand() *cobra.Command {
+	c := s.rollbackCommand()
+	c.Use, c.Args, c.Example = "rollback RELEASE", shell.Between(1, 1), "  slipway releases rollback v3"
+	c.Long = "Create a new release with the build and environment of an earlier one, and deploy it."
+	return shell.SameAs("rollback", c)
+}
+
 func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p PromoteFlags) error {
 	rack, app, err := s.Open(ctx)
 	if err != nil {
 		return err
+	}
+	if release == "" {
+		if release, err = liveBefore(ctx, rack, app); err != nil {
+			return err
+		}
 	}
 	back := rack.Rollback
 	if codeOnly {
@@ -53,6 +71,28 @@ func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p Prom
 	}
 	p.back = true
 	return s.afterPromotion(ctx, rack, app, d, p)
+}
+
+// liveBefore returns the last release that was live, and has other code or other variables than the active one.
+func liveBefore(ctx context.Context, rack *client.Client, app api.AppName) (string, error) {
+	deployments, err := rack.Deployments(ctx, app)
+	if err != nil {
+		return "", err
+	}
+	for _, d := range deployments {
+		if d.Status != api.DeploySucceeded {
+			continue
+		}
+		r, err := rack.Release(ctx, app, string(d.Release))
+		if err != nil {
+			return "", err
+		}
+		diff, err := rack.DiffReleases(ctx, app, "", string(r.ID), false)
+		if err != nil || !r.Stopped && (diff.Builds[0] != diff.Builds[1] || len(diff.Env) > 0) {
+			return fmt.Sprintf("v%d", r.Number), err
+		}
+	}
+	return "", api.Errorf(api.CodeConflict, "app %s had no other release live; see: slipway releases -a %[1]s", app)
 }
 
 // sayVariables names the variables that a deployment changes. back means that it is a rollback.

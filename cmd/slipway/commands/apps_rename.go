@@ -1,0 +1,74 @@
+package commands
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) renameAppCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "rename NAME NEW", Names: shell.AppNames, Short: "Give an app another name", Args: shell.Between(2, 2),
+		Long: "Stop an app, give it another name, and start it again. It keeps its data, backups, releases, domains,\n" +
+			"repository and tokens. Its addresses below the rack's domain change, and the old ones are free for\n" +
+			"another app. Logs and metrics begin anew. The rack finishes this also if you interrupt the command.",
+		Example: "  slipway apps rename shop store",
+		Loss: func(_ context.Context, args []string) (string, error) {
+			return "App " + args[0] + " is down until it has started again, and its old addresses no longer answer.", nil
+		},
+		Run: func(ctx context.Context, args []string) error {
+			return s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
+				return s.renameApp(ctx, rack, app, api.AppName(args[1]))
+			})(ctx, args[:1])
+		},
+	})
+}
+
+func (s CLI) renameApp(ctx context.Context, rack *client.Client, app, to api.AppName) error {
+	before, err := rack.App(ctx, app)
+	if err != nil {
+		return err
+	}
+	var info api.AppInfo
+	err = s.Step("Renaming "+string(app)+" to "+shell.OneLine(string(to)), func() (string, error) {
+		if _, err := rack.RenameApp(ctx, app, to); err != nil {
+			return "", err
+		}
+		return "", s.Await(ctx, 250*time.Millisecond, func() (done bool, err error) {
+			if info, err = rack.App(ctx, app); api.CodeOf(err) == api.CodeNotFound || api.CodeOf(err) == api.CodeDenied ||
+				err == nil && !info.Created.Equal(before.Created) {
+				info, err = rack.App(ctx, to)
+			}
+			return err == nil && info.Status != "renaming", err
+		})
+	})
+	switch {
+	case err != nil:
+		return err
+	case info.Name != to:
+		return notRenamed(ctx, rack, app)
+	case before.Status == "stopped" || before.Release == "":
+		return s.Print(info, shell.Nothing)
+	}
+	if info.Status == "stopped" {
+		return api.Errorf(api.CodeConflict, "the app is called %s now, but has not started; try: slipway apps start %[1]s", to)
+	}
+	return s.WatchDeployment(ctx, rack, to, string(info.Deployment), false)
+}
+
+// notRenamed returns why the rack has given a rename up.
+func notRenamed(ctx context.Context, rack *client.Client, app api.AppName) error {
+	why := "see: slipway events -a " + string(app)
+	_ = rack.Events(ctx, client.EventQuery{App: app, Past: true, Last: 20}, func(e api.Event) error { // only the words
+		if e.Type == "app.not-renamed" {
+			why = shell.OneLine(e.Message)
+		}
+		return nil
+	})
+	return api.Errorf(api.CodeConflict, "app %s keeps its name: %s", app, why)
+}

@@ -1,0 +1,191 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+	"slipway/cmd/slipway/source"
+)
+
+// portChange returns the change that the flag --port asks for; none for "".
+func portChange(text string) ([]api.ManifestChange, error) {
+	if text == "" {
+		return nil, nil
+	}
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return nil, shell.Usage("%.20q is no port; write one from 1 to 65535, or 0 for none", text)
+	}
+	return []api.ManifestChange{{Kind: api.SetPort, Port: int(port)}}, nil
+}
+
+// askPort asks a person for the port of an app. Without one, it returns unknown.
+func (s CLI) askPort(ctx context.Context, unknown error) ([]api.ManifestChange, error) {
+	if !s.Attended() {
+		return nil, unknown
+	}
+	answer, err := s.Ask(ctx, "On which port does the app listen? Type 0 if it takes no requests:")
+	if err != nil || answer == "" {
+		return nil, cmp.Or(err, unknown)
+	}
+	return portChange(answer)
+}
+
+// knownManifest returns what the rack has of the manifest of an app, which need not exist.
+func knownManifest(ctx context.Context, rack *client.Client, app api.AppName) (api.ManifestInfo, error) {
+	known, err := rack.Manifest(ctx, app)
+	if api.CodeOf(err) == api.CodeNotFound {
+		return known, nil
+	}
+	return known, err
+}
+
+// readSource returns the manifest of a directory. For one without any, that is what the rack holds, or else a proposal.
+func (s CLI) readSource(
+	ctx context.Context, r source.Request, changes []api.ManifestChange,
+) (source.ManifestFile, error) {
+	m, missing := source.Read(ctx, s.Shell, r)
+	switch {
+	case missing == nil && len(changes) > 0:
+		return m, shell.Usage("--port is for a directory without a manifest; write the port into %s", m.Name)
+	case api.CodeOf(missing) != api.CodeNotFound || r.Name != "" || source.IsCompose(r.Dir, "", s.Env):
+		return m, missing
+	}
+	known, err := knownManifest(ctx, r.Rack, r.App)
+	if client.WithoutOperations(err) {
+		return m, missing
+	} else if err != nil {
+		return m, err
+	}
+	bare := source.Bare{Dir: r.Dir, App: r.App, Known: known, Look: s.askGit(ctx, r.Dir), Changes: changes}
+	if m, err = bare.Manifest(); api.ReasonOf(err) != api.ReasonNoPort {
+		return m, err
+	}
+	if bare.Changes, err = s.askPort(ctx, err); err != nil {
+		return m, err
+	}
+	return bare.Manifest()
+}
+
+// sayHeld shows a manifest that is in no file, if it is new.
+func (s CLI) sayHeld(m source.ManifestFile, app api.AppName) {
+	if m.Held == nil {
+		return
+	}
+	if m.Proposal == nil {
+		s.Say("There is no %s, so this uses the manifest that the rack holds: slipway releases manifest -a %s", m.Name, app)
+		return
+	}
+	s.Say("There is no %s. The rack uses this one, and keeps it for %s:\n", m.Name, app)
+	s.Say("  %s\n", strings.ReplaceAll(strings.TrimSpace(shell.Clean(m.Text)), "\n", "\n  "))
+	for _, d := range m.Proposal.Decisions {
+		s.Say("%s", shell.OneLine("Decided: "+d.What+" ("+d.From+")"))
+	}
+	for _, check := range m.Proposal.Checks {
+		s.Say("Check: %s", shell.OneLine(check))
+	}
+	s.Say("To have it in the directory, with %s: slipway init",
+		strings.Join(slices.Sorted(maps.Keys(m.Held.Files)), " and "))
+}
+
+// deployImage runs an image, as a new app or in the place of the one that an app has.
+func (s CLI) deployImage(
+	ctx context.Context, rack *client.Client, app api.AppName, image string, f *BuildFlags, p PromoteFlags,
+) error {
+	port, err := portChange(f.port)
+	if err != nil {
+		return err
+	}
+	known, err := knownManifest(ctx, rack, app)
+	if err == nil && port == nil && known.File == "" && cmp.Or(known.Held, &api.Held{}).Manifest == "" {
+		port, err = s.askPort(ctx, shell.Usage("name the port on which %s listens, or 0 for none: --port PORT", image))
+	}
+	if err == nil {
+		err = s.EnsureApp(ctx, rack, app)
+	}
+	if err != nil {
+		return err
+	}
+	s.Verbose = f.verbose
+	changes := append([]api.ManifestChange{{Kind: api.SetImage, Image: image}}, port...)
+	return s.changeManifest(ctx, rack, app, p, changes...)
+}
+
+// changeManifest changes the manifest that the rack holds, and follows its deployment. For one in the source, it prints
+// what to add there.
+func (s CLI) changeManifest(
+	ctx context.Context, rack *client.Client, app api.AppName, p PromoteFlags, changes ...api.ManifestChange,
+) error {
+	result, err := rack.ChangeManifest(ctx, app, changes...)
+	switch {
+	case err != nil:
+		return err
+	case result.File != "":
+		return cmp.Or[error](s.Print(result, func() error { return s.Println(strings.TrimSpace(shell.Clean(result.Lines))) }),
+			api.Errorf(api.CodeConflict, "nothing was changed: the manifest of %s is %s in its source; add the lines "+
+				"above there, and deploy it", app, shell.OneLine(result.File)))
+	case result.Build == nil:
+		return s.Print(result, func() error {
+			return s.Println("The app gets it with its first deployment, if its source has no manifest: slipway deploy -a " +
+				string(app))
+		})
+	}
+	b, err := s.followBuild(ctx, rack, app, *result.Build)
+	if err != nil {
+		return err
+	}
+	return s.AfterBuild(ctx, rack, app, b, p)
+}
+
+// changeCommand returns a command that makes one change to the manifest of an app.
+func (s CLI) changeCommand(v shell.Command, change func(args []string) api.ManifestChange) *cobra.Command {
+	p := PromoteFlags{}
+	v.Long += "\nIf the rack holds the manifest, this makes a release and deploys it. If the manifest is in the source,\n" +
+		"the command prints the lines to add there, and exits with 3."
+	v.Run = func(ctx context.Context, args []string) error {
+		rack, app, err := s.Open(ctx)
+		if err != nil {
+			return err
+		}
+		return s.changeManifest(ctx, rack, app, p, change(args))
+	}
+	c := s.NewCommand(v)
+	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait until the deployment has ended")
+	return c
+}
+
+func (s CLI) addResourceCommand() *cobra.Command {
+	name := ""
+	c := s.changeCommand(shell.Command{
+		Use: "add TYPE", Short: "Add a database or a cache", Args: shell.Between(1, 1),
+		Long: "Add a postgres, postgis, mysql, mariadb, redis, valkey or memcached. All services get its URL, in a\n" +
+			"variable with its name: DATABASE_URL, REDIS_URL.",
+		Example: "  slipway resources add postgres\n  slipway resources add redis --name cache",
+	}, func(args []string) api.ManifestChange {
+		return api.ManifestChange{Kind: api.AddResource, Type: args[0], Name: api.ResourceName(name)}
+	})
+	c.Flags().StringVarP(&name, "name", "n", "", "name of the resource (default: database, or else its type)")
+	return c
+}
+
+func (s CLI) addVolumeCommand() *cobra.Command {
+	service := ""
+	c := s.changeCommand(shell.Command{
+		Use: "add PATH", Short: "Add a volume", Args: shell.Between(1, 1),
+		Long:    "Keep what a service writes to a directory. Files that it has written there so far are not kept.",
+		Example: "  slipway volumes add /data",
+	}, func(args []string) api.ManifestChange {
+		return api.ManifestChange{Kind: api.AddVolume, Service: api.ServiceName(service), Path: args[0]}
+	})
+	c.Flags().StringVarP(&service, "service", "s", "", "the service that gets it (default: the first one)")
+	return c
+}

@@ -1,0 +1,54 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) deploymentsCommand() *cobra.Command {
+	limit := 0
+	c := s.NewCommand(shell.Command{
+		Use: "deployments", Short: "List what was deployed, when and by whom",
+		Long:    "List the deployments of an app, newest first. `slipway why vN` says more about one.",
+		Example: "  slipway deployments",
+		Run:     func(ctx context.Context, _ []string) error { return s.listDeployments(ctx, limit) },
+	})
+	c.Flags().IntVarP(&limit, "limit", "l", 20, "how many to list; 0 lists all")
+	return c
+}
+
+func (s CLI) listDeployments(ctx context.Context, limit int) error {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	deployments, err := rack.Deployments(ctx, app)
+	if err != nil {
+		return err
+	}
+	deployments = shell.Newest(deployments, limit)
+	return s.Print(deployments, func() error {
+		releases, err := rack.Releases(ctx, app)
+		if err != nil {
+			return err
+		}
+		byID := map[api.ReleaseID]api.ReleaseInfo{}
+		for _, r := range releases {
+			byID[r.ID] = r
+		}
+		var rows [][]string
+		for _, d := range deployments {
+			r, name := byID[d.Release], string(d.Release)
+			if r.Number > 0 {
+				name = fmt.Sprintf("v%d", r.Number)
+			}
+			rows = append(rows, []string{name, string(d.Status), s.Ago(d.Created), d.Author, r.Description})
+		}
+		return s.Table([]string{"RELEASE", "STATUS", "BEGAN", "AUTHOR", "DESCRIPTION"}, rows)
+	})
+}

@@ -1,0 +1,54 @@
+package commands
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) rackDomainCommand() *cobra.Command {
+	forget := false
+	c := s.NewCommand(shell.Command{
+		Use: "domain [DOMAIN]", Short: "Show or change the domain of the rack", Args: shell.Between(0, 1),
+		Long: "Give the rack another domain. Point *.DOMAIN to the rack first. The names below the old domain redirect\n" +
+			"to the new ones, until you end that with --forget. Variables that have the URL of a service get the\n" +
+			"new one with the next deployment. From now on, the flag --domain of the servers does not count.",
+		Example: "  slipway rack domain apps.example.org\n  slipway rack domain --forget apps.example.com",
+		Loss: func(_ context.Context, args []string) (string, error) {
+			if !forget || len(args) == 0 {
+				return "", nil
+			}
+			return "The names below " + args[0] + " stop answering.", nil
+		},
+		Run: func(ctx context.Context, args []string) error { return s.rackDomain(ctx, shell.First(args), forget) },
+	})
+	c.Flags().BoolVar(&forget, "forget", false, "DOMAIN is a former one, whose names shall not redirect any more")
+	return c
+}
+
+func (s CLI) rackDomain(ctx context.Context, domain string, forget bool) error {
+	rack, err := s.Connect(ctx)
+	switch {
+	case err != nil:
+	case forget && domain == "":
+		err = shell.Usage("name the former domain to forget; see: slipway rack domain")
+	case forget:
+		err = s.Step("Forgetting "+shell.OneLine(domain), func() (string, error) { return "", rack.ForgetDomain(ctx, domain) })
+	case domain != "":
+		err = s.Step("Moving to "+shell.OneLine(domain), func() (string, error) { return "", rack.SetDomain(ctx, domain) })
+	}
+	if err != nil {
+		return err
+	}
+	info, err := rack.Rack(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Print(info, func() error {
+		return s.PrintFields("Domain", info.Domain, "Redirected", strings.Join(info.FormerDomains.All(), ", "),
+			"Console", info.Console)
+	})
+}
