@@ -186,6 +186,14 @@ func (b *Browser) Await(text string) {
 	}
 }
 
+// Pick clicks on the first link or choice whose text begins with a text.
+func (b *Browser) Pick(text string) {
+	b.t.Helper()
+	run(b, "pick "+text,
+		chromedp.Click(fmt.Sprintf("(//main//*[self::a or self::label][starts-with(normalize-space(), %q)] | "+
+			"//dialog//label[starts-with(normalize-space(), %[1]q)])[1]", text)))
+}
+
 // Click clicks on the button or link with a text.
 func (b *Browser) Click(text string) {
 	b.t.Helper()

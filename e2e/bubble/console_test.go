@@ -79,10 +79,10 @@ func TestConsole(t *testing.T) {
 		b.Audit("failed deployment")
 
 		// Back to the first release, with the same record as that of the CLI.
-		b.Click("Releases")
-		b.Click("v1")
-		b.Await("Compared with")
-		b.Click("Go back to v1")
+		b.Click("Deployments")
+		b.Click("Go back")
+		b.Await("VERSION")
+		b.Submit()
 		b.Await("v4 is live")
 		b.Await("verified")
 		if d, err := r.Deployment(r.ctx, "shop", ""); err != nil || d.Status != api.DeploySucceeded || d.Author != "admin" {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -86,8 +87,8 @@ func (r *rack) startServer() {
 		GRPCAddr: grpcAddr, HTTPAddr: httpAddr, RaftAddr: "raft.test:1", Version: "test", Log: r.log("server"), Listen: r.listen, Transport: transport,
 		DialChannel: func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		DialGit:     func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
-		FetchCommit: r.fetchCommit, ReadUpload: upload.Read,
-		AWSClient: r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
+		FetchCommit: r.fetchCommit, ReadUpload: upload.Read, StorePrograms: filepath.Join(r.dir, "stores"),
+		LookUp: noNames{}, AWSClient: r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
 	})
 	if err != nil {
 		r.t.Fatal(err)
@@ -106,6 +107,13 @@ func (r *rack) startServer() {
 			r.t.Errorf("the server ended: %v", err)
 		}
 	}
+}
+
+// noNames is a DNS without any name. The resolver of package net works in only one bubble of a process.
+type noNames struct{}
+
+func (noNames) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
+	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
 // listener is an in-memory listener, with a method to connect to it.

@@ -52,6 +52,41 @@ func TestProposals(t *testing.T) {
 			try(r.On(t), name, app)
 		})
 	}
+	for _, name := range need.Size([]string{"dockerfile", "pages"}, []string{"dockerfile", "pages", "express"}) {
+		t.Run("without a manifest/"+name, func(t *testing.T) { deployBare(r.On(t), name) })
+	}
+}
+
+// deployBare deploys an app twice from a directory without a manifest, and then lets init write the one of the rack.
+func deployBare(r *rig.Test, name string) {
+	app, err := txtar.ParseFile("testdata/" + name + ".txtar")
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	name = "bare-" + name
+	dir := source(r, name, app)
+	for _, says := range []string{"The rack uses this one", "the manifest that the rack holds"} {
+		if out := r.Must("deploy", dir, "-a", name); !strings.Contains(out, says) {
+			r.T.Errorf("the deployment does not say %q:\n%s", says, out)
+		} else {
+			r.T.Log(out)
+		}
+	}
+	first := line.FindStringSubmatch(string(app.Comment))
+	if status, text := get(r, name, first[2]); !strings.Contains(text, first[3]) {
+		r.T.Errorf("GET %s answers %s:\n%s", first[2], status, text)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "slipway.yml")); err == nil {
+		r.T.Error("a deployment has written to the directory")
+	}
+	r.Must("volumes", "add", "/uploads", "-a", name)
+	r.Must("init", dir, "-a", name)
+	r.Must("deploy", dir, "-a", name)
+	if out, _ := r.Slipway("volumes", "add", "/more", "-a", name); !strings.Contains(out, "is slipway.yml in its source") ||
+		!strings.Contains(r.Must("releases", "manifest", "-a", name), "/uploads") {
+		r.T.Errorf("the manifest has not moved into the source: %s", out)
+	}
+	r.Must("apps", "delete", name, "--yes")
 }
 
 // line matches what an app needs or answers: "ENV NAME=VALUE", or "GET PATH TEXT", where the text can be a status.
@@ -82,10 +117,10 @@ func generate(t *testing.T, dir string, app *txtar.Archive) {
 	}
 }
 
-// try deploys an app as a new user would, and asks it for its pages.
-func try(r *rig.Test, name string, app *txtar.Archive) {
+// source writes the directory of an app.
+func source(r *rig.Test, name string, app *txtar.Archive) (dir string) {
 	r.T.Helper()
-	dir := filepath.Join(r.Dir, name)
+	dir = filepath.Join(r.Dir, name)
 	generate(r.T, dir, app)
 	for _, f := range app.Files {
 		file := filepath.Join(dir, f.Name)
@@ -96,6 +131,13 @@ func try(r *rig.Test, name string, app *txtar.Archive) {
 			r.T.Fatal(err)
 		}
 	}
+	return dir
+}
+
+// try deploys an app as a new user would, and asks it for its pages.
+func try(r *rig.Test, name string, app *txtar.Archive) {
+	r.T.Helper()
+	dir := source(r, name, app)
 	r.T.Log(r.Must("init", dir))
 	useDebian(r.T, filepath.Join(dir, "slipway.yml"))
 	r.Must("apps", "create", name)

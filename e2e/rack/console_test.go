@@ -79,7 +79,7 @@ func TestAWeekInTheConsole(t *testing.T) {
 	w.b.Go(link)
 	w.b.Await("signs you in once")
 	w.b.Click("Sign in")
-	w.see("empty", "There are no apps yet")
+	w.see("empty", "From GitHub, GitLab or Gitea")
 	w.createsFromADirectory()
 
 	w.set("VERSION=two")
@@ -93,9 +93,9 @@ func TestAWeekInTheConsole(t *testing.T) {
 	w.set("MODE=crash")
 	w.see("failed", "cannot go on: no database")
 	w.b.Await("v2 serves again")
-	w.b.Click("Releases")
-	w.b.Click("v1")
-	w.b.Click("Go back to v1")
+	w.b.Click("Deployments")
+	w.b.Click("Go back")
+	w.b.Submit()
 	w.b.Await("v4 is live")
 	w.serves("www.shop.localhost", "one")
 
@@ -111,14 +111,12 @@ func (w week) createsFromADirectory() {
 		"Dockerfile": "FROM scratch\nCOPY . /\nENTRYPOINT [\"/testapp\"]\n"} {
 		writeFile(w.T, filepath.Join(dir, name), text)
 	}
-	w.b.Click("Create an app")
+	w.b.Click("Upload")
 	w.b.Type("f-name", "shop")
 	w.b.Choose("f-folder", dir)
 	w.see("new", "An upload may have 256 MiB")
-	w.b.Click("Create")
-	w.see("build", "The build has made v1")
-	w.b.Click("See its deployment")
-	w.b.Await("v1 is live")
+	w.b.Submit()
+	w.see("built", "1 of 1 ready")
 	for name, want := range map[string]int{"convox.yml": 0, "notes.txt": 1} {
 		if out, code := w.Slipway("cp", "web:/"+name, w.T.TempDir(), "-a", "shop"); min(code, 1) != want {
 			w.T.Errorf("copying %s out of the image ends with %d: %s", name, code, out)
@@ -186,9 +184,10 @@ func (w week) doesTheRest() {
 	w.b.Submit()
 	w.see("back", "copy runs v")
 
-	for _, page := range []string{"Nodes", "Pools", "Risks", "Certificates", "Log drains", "Tokens"} {
+	w.b.Click("Rack")
+	for _, page := range []string{"Nodes", "Risks", "Certificates", "Log drains", "People"} {
 		w.b.Click(page)
-		w.see(page, "\n"+page+"\n")
+		w.see(page, "\n"+page)
 	}
 	w.b.Click("Create a token")
 	w.b.Type("f-name", "bob\r")
@@ -235,13 +234,14 @@ func (w week) createsFromCompose() {
 		w.T.Fatal(err)
 	}
 	w.b.Click("New app")
+	w.b.Click("Compose file")
 	w.b.Type("f-name", "worker")
 	w.b.Type("f-compose", "services: {idle: {image: 'postgres:15', command: sleep 1000, env_file: "+outside+"}}")
-	w.b.Click("Create")
+	w.b.Submit()
 	w.see("refused", "is outside the upload")
 	w.b.Eval(`(f => f.value = f.value.replace(/env_file[^}]*/, "volumes: ['./data:/data']"))(document.getElementById("f-compose"))`)
-	w.b.Click("Create")
+	w.b.Submit()
 	w.see("notes", "becomes the volume")
 	w.b.Click("Go on")
-	w.b.Await("The build has made v")
+	w.b.Await("1 of 1 ready")
 }

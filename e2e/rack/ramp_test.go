@@ -66,7 +66,7 @@ func scaledShop(t *testing.T) string {
 	if err := os.CopyFS(dir, os.DirFS("../../examples/shop")); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(dir, "convox.yml")
+	file := filepath.Join(dir, "slipway.yml")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

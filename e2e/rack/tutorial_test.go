@@ -79,7 +79,7 @@ func newReader(t *testing.T) *reader {
 		"silent\nshow-error\nnoproxy = *\nconnect-to = \"::127.0.0.1:%d\"\ncacert = %s/root.pem\n", r.HTTPS, home))
 	return &reader{
 		rack: r, dir: "../..", options: " --directory " + ca.Directory + " --roots ~/directory.pem",
-		env: append(r.CLI(t.Context()).Env, "HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH")),
+		env: append(r.CLI(t.Context()).Env, "TERM=dumb", "SHELL=/bin/sh", "HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH")),
 	}
 }
 
@@ -147,12 +147,12 @@ func (r *reader) enter(line, shown string) {
 	}
 }
 
-// shell runs a line with the directory and the exit code that the line before has left.
+// shell runs a line on a terminal, with the directory and the exit code that the line before has left.
 func (r *reader) shell(line string) string {
 	ctx, cancel := context.WithTimeout(r.T.Context(), 30*time.Minute) // builds get what other tests leave
 	defer cancel()
-	script := fmt.Sprintf("(exit %d)\n%s\ncode=$?; pwd >\"$0\"; exit $code", r.code, line)
-	cmd := exec.CommandContext(ctx, "sh", "-c", script, filepath.Join(r.Dir, "pwd"))
+	script := fmt.Sprintf("(exit %d)\n%s\ncode=$?; pwd >%s; exit $code", r.code, line, filepath.Join(r.Dir, "pwd"))
+	cmd := exec.CommandContext(ctx, "script", "--quiet", "--return", "--command", script, os.DevNull)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = r.dir, r.env, time.Second
 	out, failure := cmd.CombinedOutput()
 	dir, err := os.ReadFile(filepath.Join(r.Dir, "pwd"))
@@ -220,7 +220,7 @@ func (r *reader) shopGoesOn() {
 	writeFile(r.T, filepath.Join(r.dir, "page.html"), "Sale! $database visits")
 	r.Must("build", r.dir, "-a", "shop", "-d", "Start the sale")
 	b := r.watched("shop", "v5")
-	r.enter("curl https://shop.example.com", "Sale! 5 visits")
+	r.enter("curl https://shop.example.com", "Sale! 6 visits")
 	if after := databases(); len(before) != 2 || !slices.Equal(before, after) {
 		r.T.Errorf("a deployment replaced databases: %q, then %q", before, after)
 	}
@@ -246,13 +246,7 @@ func (r *reader) portrait(b *browser.Browser) {
 	r.Must("scale", "web", "--count", "3", "-a", "shop")
 	b.Click("shop")
 	b.Await("3 of 3 ready")
-	if *rewrite {
-		r.Await("CPU and memory of each copy", time.Minute, func() (string, bool) {
-			services, _, _ := strings.Cut(b.Text(), "\nLoad")
-			return services, !strings.Contains(services, "–")
-		})
-	}
-	picture := b.Window(1100, 458)
+	picture := b.Window(1100, 560)
 	if *rewrite && len(picture) > portraitMax {
 		r.T.Errorf("the picture of the console has %d bytes, the limit is %d", len(picture), portraitMax)
 	}
@@ -287,8 +281,9 @@ func (r *rack) watched(app, version string) *browser.Browser {
 	b.Click(app)
 	b.Await("Timers")
 	look("app")
-	b.Click("Releases")
-	b.Click(version)
+	b.Click("Deployments")
+	b.Await("Deployments of")
+	b.Pick(version)
 	b.Await("Another build")
 	look("release")
 	b.Click("Deploy " + version)
