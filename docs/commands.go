@@ -1,5 +1,5 @@
 // Package docs contains the pages of the documentation. It finds the commands in them, so that tests can check them
-// against the programs, and writes the references of the programs. Only tests import it.
+// against the programs, and writes the references of the programs. The daemon imports it for Manual.
 package docs
 
 import (

@@ -1,0 +1,8 @@
+package docs
+
+import "embed"
+
+// Manual has the pages, which the console shows.
+//
+//go:embed *.md
+var Manual embed.FS
