@@ -53,7 +53,8 @@ type Config struct {
 	Domain string
 	Log    *slog.Logger
 
-	dmi string // directory where the kernel reports the machine's manufacturer
+	dmi         string   // directory where the kernel reports the machine's manufacturer
+	resolvConfs []string // files with the machine's name servers
 }
 
 // Network is the network of one node.

@@ -53,6 +53,9 @@ func (c *Config) complete() error {
 	if c.Direct == "" {
 		c.Direct = DirectAuto
 	}
+	if c.resolvConfs == nil {
+		c.resolvConfs = resolvConfs
+	}
 	if c.dmi == "" {
 		c.dmi = "/sys/class/dmi/id"
 	}

@@ -229,12 +229,15 @@ type fdbEntry struct {
 // forwarding returns the state that makes the peers reachable: over a shared link, the overlay or the tunnel. In
 // the last two cases, processes also reach the peer's host in that way. So a published port of that node sees the
 // address of the process, and the node can refuse the process access to everything else. The rest of the rack's
-// network is unreachable; otherwise packets to it would take the default route.
+// network is unreachable; otherwise packets to it would take the default route. A name server of the machine must take
+// that route, so its address is left out.
 //
 // Packets that test the direct route (probeDirect) use separate routes, to all peers on a shared link.
 func (n *Network) forwarding(overlay int, shared, direct map[netip.Addr]int) forwarding {
 	r := forwarding{routes: map[route]bool{}, neighbours: map[neighbour]bool{}, fdb: map[fdbEntry]bool{}}
-	r.routes[route{table: tableMain, dst: n.cfg.Cluster}] = true
+	for _, rest := range around(n.cfg.Cluster, nameServers(n.cfg.resolvConfs)) {
+		r.routes[route{table: tableMain, dst: rest}] = true
+	}
 	r.routes[route{table: n.routing, dst: n.cfg.Cluster}] = true
 	by := func(link int, p Peer) (gateway netip.Addr) {
 		gateway = p.Subnet.Addr().Next()

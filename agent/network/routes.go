@@ -120,7 +120,7 @@ func (n *Network) addRoute(r route) error {
 // may be the only one that works.
 func (n *Network) removeRoute(r route, want forwarding) error {
 	for w := range want.routes {
-		if w.table == r.table && w.dst == r.dst {
+		if w.table == r.table && w.dst == r.dst && w.via.IsValid() == r.via.IsValid() { // or the metrics differ
 			return nil
 		}
 	}
