@@ -86,6 +86,7 @@ func TestAStopEndsDatabasesLast(t *testing.T) {
 		if left := s.live("shop"); len(left) > 0 {
 			t.Fatalf("the command has ended, and these run: %+v", left)
 		}
+		s.types("slipway resources -a shop", "stopped")
 		database := s.newest("shop", "resource-usual")
 		for _, service := range []api.ServiceName{"web", "uploads"} {
 			if p := s.newest("shop", service); p.Ended.After(database.Ended) {

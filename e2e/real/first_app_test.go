@@ -43,6 +43,7 @@ func TestFromARepositoryToAURL(t *testing.T) {
 	f.Must("console", "unpublish")
 	f.BaseImages("postgres", "redis")
 	f.retag("postgres:15", "postgres:17")
+	f.retag("redis:7", "redis:7.2")
 	n := newcomer{clone: f.newRepository("guests")}
 	must(t, os.Remove(filepath.Join(n.dir, "slipway.yml")))
 	n.change("Open the house", "open")
@@ -186,12 +187,12 @@ func (n newcomer) changesTheApp() {
 func (n newcomer) worksWithData() {
 	b := n.b
 	n.open("Overview", "2 of 2 ready")
-	n.open("database", "Connections")
+	n.open("database", "of 100") // connections; the page moves when they are measured
 	b.Click("Back up now")
 	b.Submit()
 	b.Await("5 rows")
 	b.Go(n.console + "apps/guests/databases/database")
-	n.see("database", "DATABASE_URL")
+	n.see("database", "of 100")
 	b.Click("Open a prompt")
 	b.Await("app=")
 	b.Press("DELETE FROM starts;\r")
@@ -199,6 +200,7 @@ func (n newcomer) worksWithData() {
 	b.Press("\\q\r")
 	b.Await("has ended")
 	b.Go(n.console + "apps/guests/databases/database")
+	b.Await("of 100")
 	b.Click("Restore")
 	b.Type("f-confirm", "database")
 	b.Submit()
@@ -244,7 +246,7 @@ func (n newcomer) addsOtherApps() {
 	b.Type("f-name", "broken")
 	b.Type("f-image", "busybox")
 	b.Type("f-port", "3000\r")
-	n.see("failed", "exited with code 0")
+	n.see("failed", "web keeps ending")
 	b.Go(n.console)
 	n.see("apps", "wiki")
 }
@@ -264,10 +266,9 @@ func (n newcomer) invites() {
 	eve.b.Click("Sign in")
 	eve.see("welcome", "Welcome, eve")
 	line := strings.Fields(regexp.MustCompile(`slipway login .*? sha256:[0-9a-f]+( --\w+ \S+)*`).FindString(eve.b.Text()))
-	n.T.Log(eve.b.Text())
 	eve.b.Click("Go to the apps")
 	eve.b.Await("guests")
-	config := "SLIPWAY_CONFIG=" + filepath.Join(n.T.TempDir(), "cli.json")
+	config := "SLIPWAY_CONFIG=" + filepath.Join(n.T.TempDir(), "cli.json") // her own
 	for _, args := range [][]string{line[1:], {"whoami"}} {
 		cmd := n.CLI(n.T.Context(), args...)
 		cmd.Env = append(cmd.Env, config)

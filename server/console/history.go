@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/pattern"
 )
 
 // changeRow is one change of an app, as far as it has come: from a commit over its build to its deployment.
@@ -134,9 +135,12 @@ func (h *history) ofBuild(b *api.BuildInfo) changeRow {
 	return row
 }
 
+// releaseAndNumber is how the description of a rollback names a release. People know it by its number.
+var releaseAndNumber = pattern.New(`\bR[A-Z]{10} \((v\d+)\)`)
+
 func (h *history) ofRelease(r *api.ReleaseInfo) changeRow {
 	b := h.build(r.Build)
-	row := changeRow{Title: r.Description, Commit: b.GitSHA, Author: r.Author, At: r.Created}
+	row := changeRow{Title: releaseAndNumber.ReplaceAllString(r.Description, "$1"), Commit: b.GitSHA, Author: r.Author, At: r.Created}
 	if r.ID != "" && b.Release == r.ID {
 		row = h.ofBuild(b)
 	}

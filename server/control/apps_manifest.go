@@ -211,7 +211,7 @@ func describeChanges(changes []api.ManifestChange) string {
 	for _, c := range changes {
 		switch c.Kind {
 		case api.AddResource:
-			parts["add "+c.Type+" "+string(edit.ResourceName(c))] = true
+			parts["add "+strings.Join(slices.Compact([]string{c.Type, string(edit.ResourceName(c))}), " ")] = true
 		case api.AddVolume:
 			parts["add volume "+c.Path] = true
 		case api.AddVariables:

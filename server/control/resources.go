@@ -75,6 +75,9 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 	if service, ok := v.Service(key); ok {
 		info.Waiting = service.Waiting
 	}
+	if release, ok := currentRelease(v, a); ok && release.Stopped {
+		info.Status = "stopped"
+	}
 	for p := range v.LiveOf(key) {
 		if p.Kind == api.KindService && p.Ready {
 			info.Status, info.Process, info.Node = "running", p.ID, processInfo(v, p).Node

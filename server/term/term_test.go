@@ -176,3 +176,30 @@ func TestWhileSaysWhatHasBroken(t *testing.T) {
 		}
 	})
 }
+
+func TestEachBeginsAnewWhenTheItemIsAnother(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newStore()
+		calls := make(chan bool, 10)
+		go Each(t.Context(), s, Work[api.AppName, bool]{
+			Wanted: func(v *state.View) map[api.AppName]bool {
+				a, _ := v.App("a")
+				return map[api.AppName]bool{"a": a.Locked}
+			},
+			Same: func(began, now bool) bool { return began == now },
+			Do: func(ctx context.Context, locked bool) error {
+				calls <- locked
+				<-ctx.Done()
+				return ctx.Err()
+			},
+		})
+		apply(t, s, create("a"))
+		if len(calls) != 1 || <-calls {
+			t.Fatal("a change that left the item alone began another call")
+		}
+		apply(t, s, state.LockApp{App: "a", Locked: true})
+		if len(calls) != 1 || !<-calls {
+			t.Fatal("the call goes on with the old item")
+		}
+	})
+}
