@@ -28,19 +28,15 @@ func nameServers(files []string) (out []netip.Addr) {
 
 // around returns the fewest prefixes that cover an IPv4 network but for some addresses.
 func around(network netip.Prefix, spared []netip.Addr) []netip.Prefix {
+	parts := []netip.Prefix{network}
 	for _, addr := range spared {
-		if !network.Contains(addr) {
-			continue
+		var rest []netip.Prefix
+		for _, part := range parts {
+			if hole := netip.PrefixFrom(addr, 32); part != hole {
+				rest = append(rest, Outside(part, hole)...)
+			}
 		}
-		if network.IsSingleIP() {
-			return nil
-		}
-		bit := network.Bits()
-		upper := network.Addr().As4()
-		upper[bit/8] |= 0x80 >> (bit % 8)
-		return append(
-			around(netip.PrefixFrom(network.Addr(), bit+1), spared),
-			around(netip.PrefixFrom(netip.AddrFrom4(upper), bit+1), spared)...)
+		parts = rest
 	}
-	return []netip.Prefix{network}
+	return parts
 }
