@@ -84,6 +84,7 @@ func TestAWeekInTheConsole(t *testing.T) {
 
 	w.set("VERSION=two")
 	w.see("live", "v2 is live")
+	w.b.Click("Settings")
 	w.b.Click("Domains")
 	w.b.Click("Add a domain")
 	w.b.Type("f-hosts", "www.shop.localhost\r")

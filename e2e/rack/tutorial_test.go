@@ -79,7 +79,7 @@ func newReader(t *testing.T) *reader {
 		"silent\nshow-error\nnoproxy = *\nconnect-to = \"::127.0.0.1:%d\"\ncacert = %s/root.pem\n", r.HTTPS, home))
 	return &reader{
 		rack: r, dir: "../..", options: " --directory " + ca.Directory + " --roots ~/directory.pem",
-		env: append(r.CLI(t.Context()).Env, "TERM=dumb", "SHELL=/bin/sh", "HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH")),
+		env: append(r.CLI(t.Context()).Env, "TERM=xterm", "SHELL=/bin/sh", "HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH")),
 	}
 }
 
@@ -160,8 +160,11 @@ func (r *reader) shell(line string) string {
 		r.T.Fatalf("%s: %v, %v\n%s", line, failure, err, out)
 	}
 	r.dir, r.code = strings.TrimSpace(string(dir)), cmd.ProcessState.ExitCode()
-	return string(out)
+	return unseen.ReplaceAllString(strings.ReplaceAll(string(out), "\r\n", "\n"), "")
 }
+
+// unseen is what a terminal does not show: escape sequences, and lines that were written over.
+var unseen = regexp.MustCompile(`(?m)^.*\r|\x1b\[[0-9;?]*[A-Za-z]`)
 
 // varying is what differs from run to run: IDs, times, durations and sizes.
 var varying = regexp.MustCompile(`\b[BDKR][A-Z]{10}\b|\bp[a-z]{10}\b|\d{4}[-/]\d\d[-/]\d\d([T ]\d\d:\d\d:\d\dZ?)?|` +
