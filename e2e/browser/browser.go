@@ -194,11 +194,11 @@ func (b *Browser) Pick(text string) {
 			"//dialog//label[starts-with(normalize-space(), %[1]q)])[1]", text)))
 }
 
-// Click clicks on the button or link with a text.
+// Click clicks on the button or link with a text: in the dialog, if one is open.
 func (b *Browser) Click(text string) {
 	b.t.Helper()
-	run(b, "click on "+text,
-		chromedp.Click(fmt.Sprintf("//*[self::a or self::button or self::summary][normalize-space()=%q]", text)))
+	run(b, "click on "+text, chromedp.Click(fmt.Sprintf(
+		"(//dialog | //body[not(dialog)])//*[self::a or self::button or self::summary][normalize-space()=%q]", text)))
 }
 
 // Type types into the field with an ID.
