@@ -4,15 +4,21 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"slipway/api"
 	"slipway/e2e/browser"
 	"slipway/e2e/edge/acmetest"
 	"slipway/e2e/need"
@@ -52,7 +58,7 @@ type reader struct {
 // newReader substitutes what needs a machine of its own, or the internet:
 //
 //   - `slipwayd dev` for the installation of the package, which e2e/vm tests;
-//   - a DNS server of the test for the reader's records; curl connects to the router, whatever the host;
+//   - a DNS server of the test for the reader's records; curl and slipway connect to the router, whatever the host;
 //   - Pebble for Let's Encrypt; curl trusts only its root.
 func newReader(t *testing.T) *reader {
 	t.Helper()
@@ -79,7 +85,8 @@ func newReader(t *testing.T) *reader {
 		"silent\nshow-error\nnoproxy = *\nconnect-to = \"::127.0.0.1:%d\"\ncacert = %s/root.pem\n", r.HTTPS, home))
 	return &reader{
 		rack: r, dir: "../..", options: " --directory " + ca.Directory + " --roots ~/directory.pem",
-		env: append(r.CLI(t.Context()).Env, "TERM=xterm", "SHELL=/bin/sh", "HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH")),
+		env: append(r.CLI(t.Context()).Env, "TERM=xterm", "SHELL=/bin/sh", "HTTPS_PROXY="+proxyTo(t, r.HTTPS), "NO_PROXY="+api.RackHost,
+			"HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH")),
 	}
 }
 
@@ -154,17 +161,59 @@ func (r *reader) shell(line string) string {
 	script := fmt.Sprintf("(exit %d)\n%s\ncode=$?; pwd >%s; exit $code", r.code, line, filepath.Join(r.Dir, "pwd"))
 	cmd := exec.CommandContext(ctx, "script", "--quiet", "--return", "--command", script, os.DevNull)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = r.dir, r.env, time.Second
+	if _, err := cmd.StdinPipe(); err != nil { // nobody types, and the input does not end
+		r.T.Fatal(err)
+	}
 	out, failure := cmd.CombinedOutput()
 	dir, err := os.ReadFile(filepath.Join(r.Dir, "pwd"))
 	if err != nil || cmd.ProcessState == nil {
 		r.T.Fatalf("%s: %v, %v\n%s", line, failure, err, out)
 	}
 	r.dir, r.code = strings.TrimSpace(string(dir)), cmd.ProcessState.ExitCode()
-	return unseen.ReplaceAllString(strings.ReplaceAll(string(out), "\r\n", "\n"), "")
+	return onScreen(string(out))
 }
 
-// unseen is what a terminal does not show: escape sequences, and lines that were written over.
-var unseen = regexp.MustCompile(`(?m)^.*\r|\x1b\[[0-9;?]*[A-Za-z]`)
+// escape matches a sequence that controls a terminal, or a return to the start of the line. One that goes up has by
+// how many lines.
+var escape = regexp.MustCompile(`\r|\x1b\[(?:(\d+)A|[0-9;?]*[A-Za-z])`)
+
+// onScreen returns what a terminal shows of an output. Programs go back only to write everything after that anew.
+func onScreen(out string) (shown string) {
+	out = strings.ReplaceAll(out, "\r\n", "\n")
+	for {
+		at := escape.FindStringSubmatchIndex(out)
+		if at == nil {
+			return shown + out
+		}
+		lines := strings.Split(shown+out[:at[0]], "\n")
+		if up, _ := strconv.Atoi(out[max(0, at[2]):max(0, at[3])]); up > 0 || out[at[0]] == '\r' {
+			lines = append(lines[:len(lines)-up-1], "")
+		}
+		shown, out = strings.Join(lines, "\n"), out[at[1]:]
+	}
+}
+
+// proxyTo returns the URL of a proxy that connects to a port of this machine, whatever the host is.
+func proxyTo(t *testing.T, port int) string {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		router, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+			return
+		}
+		defer router.Close()
+		client, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			return
+		}
+		defer client.Close()
+		fmt.Fprint(client, "HTTP/1.1 200 OK\r\n\r\n")
+		go io.Copy(client, router)
+		io.Copy(router, client)
+	}))
+	t.Cleanup(proxy.Close)
+	return proxy.URL
+}
 
 // varying is what differs from run to run: IDs, times, durations and sizes.
 var varying = regexp.MustCompile(`\b[BDKR][A-Z]{10}\b|\bp[a-z]{10}\b|\d{4}[-/]\d\d[-/]\d\d([T ]\d\d:\d\d:\d\dZ?)?|` +
