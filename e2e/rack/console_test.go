@@ -177,7 +177,7 @@ func (w week) doesTheRest() {
 	w.b.Type("f-name", "copy")
 	w.b.Eval(`document.getElementById("f-data").click()`)
 	w.b.Submit()
-	w.b.Await("is live")
+	w.b.Await("1 of 1 ready")
 	withArchive{rack: w.rack, app: "copy"}.has("database", "1 2 3")
 	w.b.Click("Settings")
 	w.confirm("Delete", "copy")
