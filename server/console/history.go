@@ -140,7 +140,8 @@ var releaseAndNumber = pattern.New(`\bR[A-Z]{10} \((v\d+)\)`)
 
 func (h *history) ofRelease(r *api.ReleaseInfo) changeRow {
 	b := h.build(r.Build)
-	row := changeRow{Title: releaseAndNumber.ReplaceAllString(r.Description, "$1"), Commit: b.GitSHA, Author: r.Author, At: r.Created}
+	row := changeRow{Title: releaseAndNumber.ReplaceAllString(r.Description, "$1"), Commit: b.GitSHA,
+		Author: r.Author, At: r.Created}
 	if r.ID != "" && b.Release == r.ID {
 		row = h.ofBuild(b)
 	}
