@@ -183,7 +183,7 @@ func (w week) doesTheRest() {
 	w.confirm("Delete", "copy")
 	w.b.Click("Bring back")
 	w.b.Submit()
-	w.see("back", "copy runs v")
+	w.see("back", "1 of 1 ready")
 
 	w.b.Click("Rack")
 	for _, page := range []string{"Nodes", "Risks", "Certificates", "Log drains", "People"} {
