@@ -169,7 +169,7 @@ func clonedData(ctx context.Context, rack *client.Client, app api.AppName) (got 
 	records, _ := rack.VolumeRecords(ctx, app) // they are only named
 	for _, v := range records {
 		if v.Restore != nil {
-			got.Members = append(got.Members, api.BackupPart{Service: v.Service, Status: api.BackupProved})
+			got.Members = append(got.Members, api.BackupPart{Service: v.Service, Type: v.Resource, Status: api.BackupProved})
 		}
 	}
 	return got
