@@ -134,6 +134,8 @@ type Build struct {
 	Project *Project `json:"project,omitempty" since:"13"`
 	// Held means that Manifest is not from the source: the rack holds it.
 	Held bool `json:"held,omitzero" since:"13"`
+	// Places has the resources that the rack has put elsewhere than their types ask for.
+	Places map[ResourceName]Place `json:"places,omitempty" since:"13"`
 }
 
 // Imported reports whether a build was created with its images, so that there is nothing to build.
@@ -255,13 +257,40 @@ type ReleaseSecrets struct {
 	Placeholders bool `json:"placeholders,omitempty"`
 	// References has the variables that refer to shared values, as they were set. Env has these values.
 	References map[string]string `json:"references,omitempty"`
+	// Replaced has the variables that only this release has as they are in Env: those of a developer's session, and the
+	// mailboxes of a clone. Each has the value that was set; nil for none.
+	Replaced map[string]*string `json:"replaced,omitempty"`
+	// Mailless has what is different if all mail goes to the mailboxes; nil if it does so anyway. See WithoutMail.
+	Mailless *ReleaseSecrets `json:"mailless,omitempty"`
 }
 
 // Written returns the environment as it was set: with references in the place of shared values.
 func (s *ReleaseSecrets) Written() map[string]string {
 	env := maps.Clone(s.Env)
+	for name, value := range s.Replaced {
+		delete(env, name)
+		if value != nil {
+			env[name] = *value
+		}
+	}
 	maps.Copy(env, s.References)
 	return env
+}
+
+// WithoutMail returns the secrets for a process whose mail must reach nobody.
+func (s ReleaseSecrets) WithoutMail() ReleaseSecrets {
+	if s.Mailless != nil {
+		s.Env, s.Configs = overlaid(s.Env, s.Mailless.Env), overlaid(s.Configs, s.Mailless.Configs)
+		s.Services = overlaid(s.Services, s.Mailless.Services)
+	}
+	return s
+}
+
+func overlaid[K comparable, V any](below, above map[K]V) map[K]V {
+	all := make(map[K]V, len(below))
+	maps.Copy(all, below)
+	maps.Copy(all, above)
+	return all
 }
 
 // ServiceSecrets is the part of a service that may carry environment values.

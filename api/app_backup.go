@@ -50,7 +50,7 @@ type BackupPart struct {
 
 // Called returns the words for what the part has.
 func (p *BackupPart) Called() string {
-	if p.Type != "" {
+	if p.Type != "" || p.Service.Resource().Service() == p.Service { // or a bucket
 		return string(p.Service.Resource())
 	}
 	return "volumes of " + string(p.Service)

@@ -24,7 +24,7 @@ func BelowPath(path, prefix string) bool {
 func MainService(services []*ServiceSpec) ServiceName {
 	var candidates []ServiceName
 	for _, s := range services {
-		if !s.Routed() {
+		if !s.Routed() || s.Resource != "" {
 			continue
 		}
 		below := false

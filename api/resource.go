@@ -14,6 +14,10 @@ type ResourceInfo struct {
 	// cannot run this type), lost (somebody has deleted it at AWS), or detached (it is no longer in the manifest,
 	// and its data are kept).
 	Status string `json:"status"`
+	// Place is where it is; "" if neither the rack nor AWS holds it for the app. Written is its type in the manifest, if
+	// that is another one.
+	Place   Place  `json:"place,omitempty"`
+	Written string `json:"written,omitempty"`
 	// URL is the URL for services; "" for callers who may not see environments.
 	URL string `json:"url,omitempty"`
 	// ReadURL leads to the standbys; "" like URL, and for a database without them.

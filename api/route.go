@@ -79,6 +79,8 @@ type Route struct {
 	// Wakes is set if the service may have no copy for a while, because it sleeps or its last copy is being replaced. A
 	// router then holds its requests. With CountRequests it reports them, so that a service that sleeps gets a copy.
 	Wakes bool `json:"wakes,omitempty" since:"7"`
+	// Bucket is set for the route of one. Its app uses it too, so it is not paused with the app.
+	Bucket bool `json:"bucket,omitzero" since:"13"`
 	// Canary divides the clients between two releases; nil if any target may get any request.
 	Canary *RouteCanary `json:"canary,omitempty" since:"6"`
 }
@@ -87,7 +89,7 @@ type Route struct {
 func (r *Route) SameSettings(o *Route) bool {
 	return r.Key == o.Key && r.Scheme == o.Scheme && r.Sticky == o.Sticky && r.Redirect == o.Redirect &&
 		r.Timeout == o.Timeout && r.WebSocketTimeout == o.WebSocketTimeout && r.Drain == o.Drain &&
-		r.Certificate == o.Certificate && r.CountRequests == o.CountRequests && r.Wakes == o.Wakes &&
+		r.Certificate == o.Certificate && r.CountRequests == o.CountRequests && r.Wakes == o.Wakes && r.Bucket == o.Bucket &&
 		slices.Equal(r.Hosts, o.Hosts) && slices.Equal(r.Redirects, o.Redirects) &&
 		slices.Equal(r.Paths, o.Paths) && r.Main == o.Main && reflect.DeepEqual(r.Verifier, o.Verifier) &&
 		slices.Equal(r.Whitelist, o.Whitelist) && slices.Equal(r.Draining, o.Draining) &&

@@ -170,6 +170,15 @@ type MetricsPage struct {
 // Routed reports whether the service receives requests through the router.
 func (s *ServiceSpec) Routed() bool { return s.Port.Number != 0 && !s.Internal && !s.Agent }
 
+// Database returns the type of a resource whose backups are dumps; "" for a service, and for a bucket, whose files are
+// backed up like those of any volume.
+func (s *ServiceSpec) Database() string {
+	if s.Resource == TypeBucket {
+		return ""
+	}
+	return s.Resource
+}
+
 // Reached reports whether the service receives requests or connections through the router.
 func (s *ServiceSpec) Reached() bool { return s.Routed() || len(s.Balancers) > 0 }
 

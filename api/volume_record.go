@@ -45,6 +45,8 @@ type VolumeRecord struct {
 	Generations int32 `json:"generations"`
 	// Version is the server that an upgrade, or the way back from one, has given a database; nil if there was none.
 	Version *DatabaseVersion `json:"version,omitempty"`
+	// Bucket means that its files are the objects of a bucket. It has no Resource, as they are kept like any files.
+	Bucket bool `json:"bucket,omitzero" since:"13"`
 	// Password is the last change of the password of a database; nil for none.
 	Password *Password `json:"password,omitempty"`
 }
@@ -52,9 +54,12 @@ type VolumeRecord struct {
 // Key returns the key of the service.
 func (r *VolumeRecord) Key() ServiceKey { return ServiceKey{r.App, r.Service} }
 
+// Serves reports whether its data are those of a database or a bucket, which other services use over the network.
+func (r *VolumeRecord) Serves() bool { return r.Resource != "" || r.Bucket }
+
 // Name returns the name by which users know the service: that of the resource, if it is one.
 func (r *VolumeRecord) Name() string {
-	if r.Resource != "" {
+	if r.Serves() {
 		return string(r.Service.Resource())
 	}
 	return string(r.Service)

@@ -19,6 +19,8 @@ type Account struct {
 	SecurityGroups []string `json:"security_groups,omitzero"`
 	// AccessKey is the ID of the access key. If it is empty, servers look for keys as every program for AWS does.
 	AccessKey string `json:"access_key,omitempty"`
+	// Default puts new resources of plain types, such as postgres, at AWS too.
+	Default bool `json:"default,omitzero" since:"13"`
 	// Number is that of the account at AWS, which the rack has asked for.
 	Number  string    `json:"number,omitempty"`
 	Changed time.Time `json:"changed,omitzero"`

@@ -105,10 +105,19 @@ func (k Kind) Address(host string, port int, encrypted bool) string {
 	return u.String()
 }
 
+// Parts returns the URL that has all parts for apps. For a bucket, that is stored in the place of a password: it has
+// keys, which its URL has not.
+func (k Kind) Parts(address, password string) string {
+	if k.Service == Buckets {
+		return cmp.Or(password, address)
+	}
+	return k.URL(address, password)
+}
+
 // URL returns the URL for apps. The address has a user if somebody else has chosen it.
 func (k Kind) URL(address, password string) string {
 	u, err := url.Parse(address)
-	if err != nil || password == "" {
+	if err != nil || password == "" || k.Service == Buckets {
 		return address
 	}
 	u.User = url.UserPassword(cmp.Or(u.User.Username(), k.User), password)

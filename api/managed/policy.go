@@ -4,10 +4,12 @@ import "strings"
 
 // Statement is a part of a policy of AWS.
 type Statement struct {
-	Sid      string   `json:"Sid"`
-	Effect   string   `json:"Effect"`
-	Action   []string `json:"Action"`
-	Resource []string `json:"Resource"`
+	Sid    string `json:"Sid"`
+	Effect string `json:"Effect"`
+	// Principal is whom the policy of a bucket lets in.
+	Principal map[string]string `json:"Principal,omitempty"`
+	Action    []string          `json:"Action"`
+	Resource  []string          `json:"Resource"`
 	// Condition limits the rights further: by operator and key, the value.
 	Condition map[string]map[string]string `json:"Condition,omitempty"`
 }
@@ -130,9 +132,12 @@ func (p partition) files() []Statement {
 func (p partition) others() []Statement {
 	return []Statement{
 		allow("SlipwayBuckets", []string{
-			"s3:CreateBucket", "s3:DeleteBucket", "s3:GetBucketTagging", "s3:PutBucketPublicAccessBlock",
-			"s3:PutBucketVersioning", "s3:PutLifecycleConfiguration", "s3:TagResource",
+			"s3:CreateBucket", "s3:DeleteBucket", "s3:GetBucketTagging", "s3:PutBucketCORS", "s3:PutBucketPolicy",
+			"s3:PutBucketPublicAccessBlock", "s3:PutBucketVersioning", "s3:PutLifecycleConfiguration", "s3:TagResource",
 		}, p.arns("s3:::"+own)),
+		allow("SlipwayBucketUsers", []string{
+			"iam:CreateAccessKey", "iam:CreateUser", "iam:DeleteAccessKey", "iam:DeleteUser", "iam:ListAccessKeys",
+		}, p.arns("iam::*:user"+UserPath+own)),
 		allow("SlipwayQueues", []string{
 			"sqs:CreateQueue", "sqs:DeleteQueue", "sqs:GetQueueAttributes", "sqs:GetQueueUrl", "sqs:ListQueueTags",
 			"sqs:SetQueueAttributes", "sqs:TagQueue",
@@ -142,6 +147,20 @@ func (p partition) others() []Statement {
 		allow("SlipwayTopics", []string{"sns:CreateTopic", "sns:DeleteTopic", "sns:Subscribe", "sns:TagResource"},
 			p.arns("sns:*:*:"+own)),
 	}
+}
+
+// UserPath is the path of the users that the rack creates, one for each bucket. The rack's own user is not there.
+const UserPath = "/slipway-buckets/"
+
+// BucketPolicy returns the policy of a bucket, which lets its user work with its objects.
+func BucketPolicy(region, account, bucket string) Policy {
+	p := partition(Partition(region))
+	app := allow("SlipwayApp", []string{
+		"s3:AbortMultipartUpload", "s3:DeleteObject*", "s3:GetBucketLocation", "s3:GetObject*", "s3:ListBucket*",
+		"s3:ListMultipartUploadParts", "s3:PutObject*",
+	}, p.arns("s3:::"+bucket, "s3:::"+bucket+"/*"))
+	app.Principal = map[string]string{"AWS": p.arns("iam::" + account + ":user" + UserPath + bucket)[0]}
+	return Policy{Version: "2012-10-17", Statement: []Statement{app}}
 }
 
 // serviceRoles let AWS create the roles that it needs for the first database, cache and file system of an account.

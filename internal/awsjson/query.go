@@ -12,7 +12,8 @@ import (
 
 // versions are those of the services that take forms.
 var versions = map[string]string{
-	"autoscaling": "2011-01-01", "cloudformation": "2010-05-15", "ec2": "2016-11-15", "sts": "2011-06-15",
+	"autoscaling": "2011-01-01", "cloudformation": "2010-05-15", "ec2": "2016-11-15", "iam": "2010-05-08",
+	"sts": "2011-06-15",
 }
 
 // Form has the parameters of a call.

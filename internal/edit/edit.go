@@ -64,10 +64,15 @@ func Check(c api.ManifestChange) error {
 	return nil
 }
 
-// ResourceName returns the name that a change gives its resource. The usual ones give DATABASE_URL and REDIS_URL.
+// ResourceName returns the name of the resource that a change adds.
 func ResourceName(c api.ManifestChange) api.ResourceName {
-	if slices.Contains([]string{"postgres", "postgis", "mysql", "mariadb"}, c.Type) {
+	switch c.Type {
+	case "postgres", "postgis", "mysql", "mariadb":
 		return cmp.Or(c.Name, "database")
+	case api.TypeBucket:
+		return cmp.Or(c.Name, "files")
+	case api.TypeMailbox:
+		return cmp.Or(c.Name, "mail")
 	}
 	return cmp.Or(c.Name, api.ResourceName(c.Type))
 }
