@@ -12,11 +12,14 @@ const (
 	formatPaths       = 12 // domains have paths, and routers set headers and ask other servers about requests
 	formatStandbys    = 12 // databases have standbys
 	formatAlerts      = 12 // the leader asks the alerts of apps
+	formatPlaces      = 13 // the rack runs buckets, mailboxes, MongoDB and the types of AWS
 	formatValues      = 12 // generate, variables that the rack fills, configs of the source, and logins of resources
 )
 
 // unsupported is what the format of a rack does not support yet.
-type unsupported struct{ alerts, autoscaling, files, balancers, order, sleep, standbys, values, watch bool }
+type unsupported struct {
+	alerts, autoscaling, files, balancers, order, places, sleep, standbys, values, watch bool
+}
 
 // unsupported combines Format with the deprecated options.
 func (o Options) unsupported() unsupported {
@@ -27,6 +30,7 @@ func (o Options) unsupported() unsupported {
 		files:       before(formatFiles) || o.Plain,
 		balancers:   before(formatBalancers) || o.Inward,
 		order:       before(formatOrder),
+		places:      before(formatPlaces),
 		sleep:       before(formatSleep) || o.Awake,
 		standbys:    before(formatStandbys),
 		values:      before(formatValues),

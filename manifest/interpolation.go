@@ -135,7 +135,7 @@ func (l *loader) part(r *Resource, part string) string {
 	case l.options.Placeholders && (unknown || alternates):
 		l.values.m.placeholders = true
 		return links.Placeholder(string(r.Name), part, r.URL)
-	case unknown, part == "PASS" && r.Service != nil && !own && l.options.Passwords[r.Name] == "":
+	case unknown, part == "PASS" && r.Service != nil && r.Type != api.TypeMailbox && !own && l.options.Passwords[r.Name] == "":
 		return "unknown" // the manifest is only checked
 	}
 	return links.Split(r.URL)[part]
@@ -166,14 +166,18 @@ func (l *loader) urlOf(service string) string {
 	ahead.Report = &tree.Report{}
 	spec := ahead.Read(tree.Field{Name: service, Value: l.values.root.Get("services", service).Or(&tree.Node{})})
 	if spec.Routed() {
-		urlOf := l.options.URL
-		if urlOf == nil {
-			urlOf = func(s *api.ServiceSpec) string { return "https://" + string(s.Name) + ".app.rack.example" }
-		}
-		address = urlOf(&spec)
+		address = l.publicURL(&spec)
 	}
 	l.values.urls[service] = address
 	return address
+}
+
+// publicURL returns the URL of a service that gets requests.
+func (l *loader) publicURL(spec *api.ServiceSpec) string {
+	if l.options.URL == nil {
+		return "https://" + string(spec.Name) + ".app.rack.example"
+	}
+	return l.options.URL(spec)
 }
 
 // reportOtherGaps reports the gaps of all values that were not filled here. Those of anchors under x- count where they

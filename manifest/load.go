@@ -35,6 +35,9 @@ type Options struct {
 	Outside func(api.ResourceName) bool
 	// AWS means that the rack has an account at AWS, which holds the resources of some types.
 	AWS bool
+	// Places has the resources that are elsewhere than their types ask for. Without an account, the rack runs those of
+	// AWS that it can in any case.
+	Places map[api.ResourceName]api.Place
 	// Format is the format of the rack; 0 means the newest. Keys that need a newer format do not act.
 	Format uint32
 
@@ -121,6 +124,7 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 		m.Services = append(m.Services, l.service(f, m))
 	}
 	l.jobServices(m, root.Get("jobs"))
+	l.fileSystems(m)
 	l.sharedVolumes(m, root.Get("volumes"))
 	l.order(m)
 	l.baseImages(m)

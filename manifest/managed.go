@@ -14,25 +14,28 @@ import (
 // needsAccount is the platform of resources that AWS could hold, if the rack had an account there.
 const needsAccount = "an account at AWS"
 
-// manage decides whether AWS holds a resource. If a build has an image for it, it runs in the rack, as before.
+// manage decides whether AWS holds a resource.
 func (l *loader) manage(r *Resource) {
 	provider := r.node.Get("provider")
 	k, known := managed.KindOf(r.Type, provider.String(""))
+	if !known && l.options.AWS && l.options.Places[r.Name] == api.PlaceAWS {
+		k, known = managed.KindOf(r.Type, "aws")
+	}
 	switch {
 	case r.Given:
-		return
+	case known && l.staysInRack(r, k):
+		l.standIn(r, k)
 	case known && !l.options.AWS:
 		l.OnlyFor(needsAccount, r.node.Path)
-		l.OnlyFor(needsAccount, r.node.Path+".provider")
-		fallthrough
-	case !known:
-		if provider.String("") != "" {
-			l.NotActing(provider.Path)
-		}
-		return
-	case l.options.Outside != nil && !l.options.Outside(r.Name):
-		return
+	case known:
+		l.atAWS(r, k)
+	case provider.String("") != "":
+		l.NotActing(provider.Path)
 	}
+}
+
+// atAWS reads the options of a resource that AWS holds.
+func (l *loader) atAWS(r *Resource, k managed.Kind) {
 	r.Managed = k.Type
 	options, others, wrong := k.Read(r.Options, values.ParseFlag)
 	for _, name := range others {

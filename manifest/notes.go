@@ -9,7 +9,7 @@ import (
 // Notes lists what the manifest requests but the rack does not do, one sentence each. The notes of Unlinked come
 // first. The CLI and the server both show them, so that whoever deploys sees them.
 func (m *Manifest) Notes() []string {
-	notes := m.Unlinked()
+	notes := append(m.Unlinked(), m.placeNotes()...)
 	for _, path := range m.NotActing {
 		notes = append(notes, path+" "+m.Effect(path))
 	}
@@ -79,9 +79,12 @@ func (m *Manifest) Unlinked() (notes []string) {
 	for _, s := range m.Services {
 		for _, link := range s.Links {
 			if m.unreachable(s, link) {
-				notes = append(notes,
-					fmt.Sprintf("service %s uses resource %s, which the rack does not run, and has no URL for it; run: slipway env set %s_URL=...",
-						s.Spec.Name, link.Resource, envPrefix(string(link.Resource))))
+				note := fmt.Sprintf("service %s uses resource %s, which the rack does not run, and has no URL for it; "+
+					"run: slipway env set %s_URL=...", s.Spec.Name, link.Resource, envPrefix(string(link.Resource)))
+				if m.platforms["resources."+string(link.Resource)] == needsAccount {
+					note += ", or let an admin give the rack an account at AWS: slipway aws set"
+				}
+				notes = append(notes, note)
 			}
 		}
 	}
@@ -91,7 +94,7 @@ func (m *Manifest) Unlinked() (notes []string) {
 // unreachable reports whether no variable of a service says where a resource is.
 func (m *Manifest) unreachable(s Service, link Link) bool {
 	for _, r := range m.Resources {
-		if r.Name == link.Resource && (r.Given || r.Managed != "" || r.Service != nil) {
+		if r.Name == link.Resource && (r.Given || r.Managed != "" || r.Service != nil || r.isVolume()) {
 			return false
 		}
 	}

@@ -40,7 +40,7 @@ func (l *loader) history(r *Resource) int {
 	}
 	n, err := strconv.Atoi(text)
 	switch {
-	case !hasHistory(r.Type):
+	case !hasHistory(r.Kind()):
 		l.Problem(at, "resource %s: only postgres and postgis can be restored to a point in time", called).
 			Hint("remove the option history")
 	case err != nil || n < 0 || n > historyMost:

@@ -62,7 +62,7 @@ func isRequired(g tree.Gap) bool { return g.Required }
 // mysqlLogin sets the variables of MySQL or MariaDB. If services log in as root, the server keeps the rack's user too,
 // because the images create no other root and the tools need a user.
 func (l *loader) mysqlLogin(r *Resource, b resourceTemplate, password string) {
-	env, prefix, called := r.Service.Env, strings.ToUpper(r.Type), tree.Short(string(r.Name))
+	env, prefix, called := r.Service.Env, strings.ToUpper(r.Kind()), tree.Short(string(r.Name))
 	root, ownRoot := r.login["rootPassword"]
 	given, own := r.login["password"]
 	env[prefix+"_DATABASE"] = b.name
@@ -92,7 +92,7 @@ func (l *loader) readLogin(r *Resource, b resourceTemplate) (login api.DatabaseL
 		switch {
 		case !slices.Contains(loginKeys["mysql"], f.Name), !n.Is(tree.Scalar) && !n.Vars: // null, or already reported
 		case !slices.Contains(loginKeys[b.scheme], f.Name):
-			l.Problem(n, "resource %s: the login of a %s has no %s", called, r.Type, f.Name).Hint("remove it")
+			l.Problem(n, "resource %s: the login of a %s has no %s", called, r.Kind(), f.Name).Hint("remove it")
 		case isName && n.Text == "", f.Name == "user" && n.Text == b.user, f.Name == "database" && n.Text == b.name:
 		case isName && (!loginName.MatchString(n.Text) || len(n.Text) > 63):
 			l.Problem(n, "%s must be a name of at most 63 letters, digits, _, . and -%s", n.Path, tree.Got(n))

@@ -5,15 +5,19 @@ import (
 	"strconv"
 	"strings"
 
+	"slipway/api"
 	"slipway/api/pattern"
 	"slipway/manifest/internal/mounts"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
 
-// checkServerKeys checks the keys that describe the server of a resource, which only one in the rack has.
+// serverKeys describe the server of a resource, which only one in the rack has.
+var serverKeys = []string{"aliases", "login", "environment", "arguments", "configMounts"}
+
+// checkServerKeys checks the serverKeys of a resource.
 func (l *loader) checkServerKeys(r *Resource) {
-	for _, key := range []string{"aliases", "login", "environment", "arguments", "configMounts"} {
+	for _, key := range serverKeys {
 		n := r.node.Get(key)
 		l.needsValues(n)
 		if n != nil && r.Service == nil {
@@ -68,6 +72,10 @@ func (l *loader) withArguments(r *Resource, b resourceTemplate, command []string
 	at := r.node.Get("arguments")
 	args := at.Strings()
 	if len(args) == 0 {
+		return command
+	}
+	if b.image == api.BoxImage {
+		l.Problem(at, "resource %s: a %s takes no arguments", tree.Short(string(r.Name)), r.Kind()).Hint("remove them")
 		return command
 	}
 	for i := range args {
@@ -139,7 +147,7 @@ func (l *loader) resourceFiles(m *Manifest) {
 		in.Owner = "resource " + tree.Short(string(r.Name))
 		spec.Files = l.configFiles(in, r.node.Get("configMounts"), m)
 		for _, f := range spec.Files {
-			if data := resourceTemplates[r.Type].data; data != "" && strings.HasPrefix(f.Path, data+"/") {
+			if data := resourceTemplates[r.Kind()].data; data != "" && strings.HasPrefix(f.Path, data+"/") {
 				l.Problem(r.node.Get("configMounts"), "%s: a config can not be among its data, in %s", in.Owner, data).
 					Hint("mount it elsewhere")
 			}

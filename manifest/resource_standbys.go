@@ -40,7 +40,7 @@ func (l *loader) copies(r *Resource) (n int) {
 	}
 	switch {
 	case n < 2:
-	case !api.CanHaveStandbys(r.Type):
+	case !api.CanHaveStandbys(r.Kind()):
 		note("resource %s runs as one copy: only postgres and postgis have standbys", called)
 	case l.lacks.standbys:
 		note("resource %s runs as one copy until you deploy after: slipway rack upgrade --finish", called)

@@ -36,6 +36,8 @@ type resourceTemplate struct {
 	// setting adds one of the option settings to the command; nil if the type has none.
 	setting func(command []string, name, value string) []string
 	memory  api.Bytes // default
+	options []string  // nil means resourceOptions
+	late    bool      // the type came with formatPlaces
 	// tools is nil if the type has none. Joining their scripts takes a millisecond, which few commands need.
 	tools func() Tools
 }
@@ -53,12 +55,15 @@ func ToolsOf(kind string) Tools {
 
 // resourceTemplates are the types that the rack runs.
 var resourceTemplates = map[string]resourceTemplate{
-	"postgres": postgres("postgres", "17"),
-	"postgis":  postgres("postgis/postgis", "17-3.5"),
-	"mysql":    mysql("mysql", "8.4", "MYSQL"),
-	"mariadb":  mysql("mariadb", "11.4", "MARIADB"),
-	"redis":    redis("redis", "7.2", "redis-server"),
-	"valkey":   redis("valkey/valkey", "8", "valkey-server"),
+	"postgres":      postgres("postgres", "17"),
+	"postgis":       postgres("postgis/postgis", "17-3.5"),
+	"mysql":         mysql("mysql", "8.4", "MYSQL"),
+	"mariadb":       mysql("mariadb", "11.4", "MARIADB"),
+	"redis":         redis("redis", "7.2", "redis-server"),
+	"valkey":        redis("valkey/valkey", "8", "valkey-server"),
+	"mongodb":       mongodb(),
+	api.TypeBucket:  bucket(),
+	api.TypeMailbox: mailbox(),
 	"memcached": {
 		image: "memcached", version: "1.6", scheme: "memcached", port: 11211, noPassword: true, memory: 64 * api.MiB,
 		command: func(_ string, memory int64) []string {
@@ -137,14 +142,42 @@ var resourceOptions = []string{
 	"backups", "copies", "cpu", "durable", "history", "limit", "mem", "schedule", "settings", "storage", "version",
 }
 
+// optionsOf returns the options of a type that the rack runs.
+func optionsOf(kind string) []string {
+	if own := resourceTemplates[kind].options; own != nil {
+		return own
+	}
+	return resourceOptions
+}
+
+// runs reports whether the rack runs a resource, or keeps its mailbox ready.
+func (l *loader) runs(r *Resource) bool {
+	switch b, known := resourceTemplates[r.Kind()]; {
+	case !known, r.Given && r.Kind() != api.TypeMailbox, r.Managed != "", b.late && l.lacks.places:
+		return false
+	}
+	return l.options.Outside == nil || !l.options.Outside(r.Name)
+}
+
+// imageOf returns the image of a resource.
+func (l *loader) imageOf(r *Resource, b resourceTemplate) string {
+	if b.image != api.BoxImage {
+		return cmp.Or(r.Image, b.image+":"+cmp.Or(r.version(), b.version))
+	}
+	if r.Image != "" {
+		l.NotActing(r.node.Get("image").Path)
+		l.Instead(r.node.Get("image").Path, "the rack brings the server for this type")
+	}
+	return b.image
+}
+
 // addResourceService creates the service that runs a resource. It belongs to the app, not to a release: releases that
 // describe it in the same way share its process.
 func (l *loader) addResourceService(r *Resource) {
-	b, known := resourceTemplates[r.Type]
-	if !known || r.Given || r.Managed != "" || l.options.Outside != nil && l.options.Outside(r.Name) {
+	if !l.runs(r) {
 		return
 	}
-	name := r.Name.Service()
+	b, name := resourceTemplates[r.Kind()], r.Name.Service()
 	if len(name) > api.NameMax {
 		l.Problem(r.node, "resource name %s is longer than %d letters", tree.Short(string(r.Name)),
 			api.NameMax-len(api.ResourceName("").Service())).Hint("choose a shorter name")
@@ -152,9 +185,8 @@ func (l *loader) addResourceService(r *Resource) {
 	}
 	cpu, memory, storage := l.option(r, "cpu", resourceCPU), l.option(r, "mem", int64(b.memory/api.MiB)),
 		l.option(r, "storage", 0)
-	version := cmp.Or(r.Options["version"], b.version)
 	s := Service{node: r.node, Spec: api.ServiceSpec{
-		Name: name, Resource: r.Type, Image: cmp.Or(r.Image, b.image+":"+version), Internal: true,
+		Name: name, Resource: r.Kind(), Image: l.imageOf(r, b), Internal: true,
 		Port:    api.Port{Number: b.port, Scheme: api.SchemeTCP},
 		Health:  api.Health{TCP: true, Path: "/", Grace: 5 * time.Minute, Interval: time.Second, Timeout: 3 * time.Second},
 		Timeout: time.Minute, Grace: 2 * time.Minute, Maximum: 100, Singleton: true, Priority: 60,
@@ -182,6 +214,15 @@ func (l *loader) addResourceService(r *Resource) {
 	s.Command = l.withArguments(r, b, l.withSettings(r, b, s.Command))
 	l.serverEnvironment(r)
 	s.Spec.Environment = sortedKeys(s.Env)
+	switch r.Kind() {
+	case api.TypeBucket:
+		s.Spec.BackupSchedule = "" // volumes have none
+		l.publish(r, password)
+	case api.TypeMailbox:
+		l.keepMailbox(r)
+	case "mongodb":
+		awaitPrimary(&s)
+	}
 }
 
 // memoryLimit returns how much memory a resource may use, in MB. memory is what it reserves.
@@ -228,11 +269,11 @@ func withoutUnit(option, text string) string {
 // checkOptions reports the options that have no effect.
 func (l *loader) checkOptions(r *Resource) {
 	for _, f := range r.node.Get("options").Entries() {
-		if r.Managed != "" || r.Service != nil && slices.Contains(resourceOptions, f.Name) ||
+		if r.Managed != "" || r.As != "" || r.Service != nil && slices.Contains(optionsOf(r.Kind()), f.Name) ||
 			r.Drain != nil && syslog.IsOption(f.Name) {
 			continue
 		}
-		if found := api.Nearest(f.Name, resourceOptions); r.Service != nil && found != "" {
+		if found := api.Nearest(f.Name, optionsOf(r.Kind())); r.Service != nil && found != "" {
 			l.Warn(f.Value, "resource %s has the unknown option %s; did you mean %q?", tree.Short(string(r.Name)), tree.Short(f.Name),
 				found)
 		}

@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
+	"slipway/manifest/tools"
 )
 
 // Tune returns the command with which a resource starts in so much memory, and variables to add to its own. The rack
@@ -45,6 +46,9 @@ func Tune(spec *api.ServiceSpec, command []string, memory api.Bytes) (tuned []st
 func Isolated(kind string, command []string) []string {
 	b := resourceTemplates[kind]
 	command = slices.Clip(command)
+	if kind == "mongodb" {
+		return b.setting(append(command, tools.MongoDBAlone), "ttlMonitorEnabled", "false")
+	}
 	for _, s := range map[string][][2]string{
 		"postgres": {{"listen_addresses", "127.0.0.1"}, {"max_worker_processes", "0"}}, // no subscriptions or jobs
 		"mysql":    {{"bind-address", "127.0.0.1"}, {"loose-mysqlx", "OFF"}, {"event-scheduler", "OFF"}},
@@ -94,7 +98,7 @@ func (l *loader) withSettings(r *Resource, b resourceTemplate, command []string)
 		m := setting.FindStringSubmatch(rest)
 		switch {
 		case b.setting == nil:
-			l.Problem(at, "resource %s: a %s has no settings", called, r.Type)
+			l.Problem(at, "resource %s: a %s has no settings", called, r.Kind())
 			return command
 		case m == nil:
 			l.Problem(at, "resource %s: the setting %s is not NAME=VALUE", called, tree.Short(rest)).

@@ -55,6 +55,9 @@ func Types() (all []Type) {
 		if b.setting != nil {
 			t.Options = append(t.Options, Option{"settings", "", "settings of the server, as NAME=VALUE with spaces between"})
 		}
+		t.Options = slices.DeleteFunc(t.Options, func(o Option) bool {
+			return !slices.Contains(optionsOf(name), o.Name) && (o.Name != "image" || b.image == api.BoxImage)
+		})
 		slices.SortFunc(t.Options, func(a, b Option) int { return strings.Compare(a.Name, b.Name) })
 		all = append(all, t)
 	}

@@ -12,7 +12,9 @@ import (
 func TestAlone(t *testing.T) {
 	for _, kind := range Types() {
 		given := map[string]string{"version": "9.10", "mem": "300", "cpu": "", "image": "registry.example.com:5000/db@sha256:12"}
-		if kind.Name != "memcached" {
+		if kind.Name == "s3" || kind.Name == "smtp" { // the rack brings their image
+			given = map[string]string{"mem": "300"}
+		} else if kind.Name != "memcached" {
 			given["settings"] = "a=1 b='c d'"
 		}
 		text, err := Alone("main", kind.Name, given)

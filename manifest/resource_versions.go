@@ -30,6 +30,7 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 		return fmt.Sprintf("version %s does not read the data of version %s", to, from)
 	case order > 0 && next.Resource == "mysql" && from.version[0] < 10 && skipsMySQL(from.version, to.version) != "":
 		return fmt.Sprintf("version %s must come between %s and %s", skipsMySQL(from.version, to.version), from, to)
+	case next.Resource == "mongodb": // it brings its own collations
 	case !readsOld && from.libc != "" && to.libc != "" && from.libc != to.libc:
 		return fmt.Sprintf("%s sorts text differently than %s, which breaks indexes", to.libc, from.libc)
 	case !readsOld && from.debian != 0 && to.debian != 0 && from.debian != to.debian:
@@ -112,7 +113,7 @@ var (
 	versionInTag      = pattern.New(`^(\d+)(?:\.(\d+))?`)
 	versionOfPostgres = pattern.New(`(?:^|-)pg(\d+)()`)
 	// versionInEnv matches the variable that each official image has.
-	versionInEnv = pattern.New(`^(PG|MYSQL|MARIADB|REDIS|VALKEY)_VERSION=(?:\d+:)?(\d+)(?:\.(\d+))?`)
+	versionInEnv = pattern.New(`^(PG|MYSQL|MARIADB|REDIS|VALKEY|MONGO)_VERSION=(?:\d+:)?(\d+)(?:\.(\d+))?`)
 	// debianInEnv finds 12 in 17.2-1.pgdg120+1, and in 17.6-1.pgdg12+1.
 	debianInEnv = pattern.New(`^PG_VERSION=.*pgdg(1\d|[89])`)
 )
@@ -150,7 +151,7 @@ func programOf(spec *api.ServiceSpec, env []string) (p program) {
 			p.version = append(p.version, n)
 		}
 	}
-	if !resourceTemplates[spec.Resource].readsOldData && len(p.version) > 1 && p.version[0] != 9 {
+	if resourceTemplates[spec.Resource].scheme == "postgres" && len(p.version) > 1 && p.version[0] != 9 {
 		p.version = p.version[:1] // since Postgres 10, the second number counts fixes
 	}
 	if len(p.version) > 0 && p.version[0] == 0 {

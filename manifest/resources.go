@@ -19,10 +19,13 @@ type Resource struct {
 	Image   string            `json:"image,omitempty"`
 	Options map[string]string `json:"options,omitempty"`
 	Tags    map[string]string `json:"tags,omitempty"`
-	// Given is set if the environment contains the URL of the resource, so that the rack does not run one.
+	// Given is set if the environment contains the URL of the resource, so that the rack does not run one. Only a mailbox
+	// has a Service all the same, without copies.
 	Given bool `json:"given,omitempty"`
 	// Managed is the type of the resource if AWS holds it, such as rds-postgres; "" if it does not.
 	Managed string `json:"managed,omitempty"`
+	// As is the type that the rack runs for one of AWS, such as postgres for rds-postgres; "" for all others.
+	As string `json:"as,omitempty"`
 	// Service is the service that runs the resource, nil if the rack does not run it.
 	Service *Service `json:"-"`
 
@@ -55,9 +58,9 @@ const managedMax = 20
 
 // resourceTypes are the types of both dialects.
 var resourceTypes = []string{
-	"elasticache-memcached", "elasticache-redis", "elasticache-valkey", "efs", "mariadb", "memcached", "mysql",
-	"postgis", "postgres", "rds-mariadb", "rds-mysql", "rds-postgres", "redis", "s3", "sns", "sqs", "syslog", "valkey",
-	"webhook",
+	"elasticache-memcached", "elasticache-redis", "elasticache-valkey", "efs", "mariadb", "memcached", "mongodb",
+	"mysql", "postgis", "postgres", "rds-mariadb", "rds-mysql", "rds-postgres", "redis", "s3", "smtp", "sns", "sqs",
+	"syslog", "valkey", "webhook",
 }
 
 // resource reads a resource. It has an effect if the rack runs it or the environment contains its URL.
@@ -109,7 +112,7 @@ func (l *loader) resource(f tree.Field, m *Manifest) Resource {
 			r.Drain, r.URL = target, target.URL
 		}
 	}
-	if !r.Given && r.Service == nil && r.Drain == nil && r.Managed == "" {
+	if !r.Given && r.Service == nil && r.Drain == nil && r.Managed == "" && !r.isVolume() {
 		l.NotActing(n.Path)
 	}
 	l.checkOptions(&r)
@@ -128,6 +131,7 @@ func (l *loader) blankType(n *tree.Node, name string, d Dialect) {
 
 // links reads `db` and `db:CUSTOM`, and sets the variables of resources whose URL is known.
 func (l *loader) links(s *Service, n *tree.Node, m *Manifest) {
+	defer l.checkBuckets(s, m, s.Env[links.AccessKey] != "")
 	for _, item := range n.Get("resources").Elements() {
 		if !item.Is(tree.Scalar) {
 			continue

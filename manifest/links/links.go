@@ -34,6 +34,9 @@ func Split(given string) map[string]string {
 		parts["USER"], parts["PASS"] = u.User.Username(), pass
 		parts["HOST"], parts["PORT"] = u.Hostname(), u.Port()
 		parts["NAME"] = strings.TrimPrefix(u.Path, "/")
+		if u.Scheme == "s3" && parts["NAME"] == "" {
+			parts["NAME"] = u.Host
+		}
 	}
 	return parts
 }
@@ -71,6 +74,7 @@ func Fill(env map[string]string, names []string, given string) {
 		}
 		env[name] = parts[part]
 	}
+	fillBucket(env, names, given)
 }
 
 // Resolve returns the environment of a service in which values stand in the place of references to them. resources are

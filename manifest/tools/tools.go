@@ -27,6 +27,9 @@ type Tools struct {
 	// Rehearse loads a dump into a new, separate process, as a restore would. For types without Replace, it writes the
 	// lines of Count, and such a line for the dump itself, named "dump".
 	Rehearse string
+	// Snapshot is for types whose backups end with a log of changes. It loads the documents of a dump into a separate
+	// process, without that log and without indexes.
+	Snapshot string
 	// Count writes a line for each table: its name, "|", and its number of rows. Try loads a dump into a new, separate
 	// process and writes the same lines.
 	Count string

@@ -51,9 +51,9 @@ func Below(s string) (why string, ok bool) {
 	return "", s != "" && !HasControl(s) && len(s) < 4096
 }
 
-// ImageRef accepts a reference to an image, except those of the rack itself.
+// ImageRef accepts a reference to an image, except those in the registry of the rack itself.
 func ImageRef(s string) (why string, ok bool) {
-	if strings.HasPrefix(s, api.RackHost) {
+	if strings.HasPrefix(s, api.RackHost) && s != api.BoxImage {
 		return "it is in the rack's own registry, use build or the image's origin", false
 	}
 	return "", imageRule.MatchString(s) && len(s) < 512

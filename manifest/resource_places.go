@@ -1,0 +1,144 @@
+package manifest
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/managed"
+	"slipway/manifest/internal/tree"
+)
+
+// The manifest says what a resource is, and the rack says where. A type of AWS runs in the rack if there is no account,
+// and a plain type can be at AWS. Options.Places has what the rack has chosen.
+
+// typeFiles is the type of a file system. In the rack it is a volume that services share.
+const typeFiles = "efs"
+
+// Kind returns the type that the rack runs for a resource, if it runs one.
+func (r *Resource) Kind() string { return cmp.Or(r.As, r.Type) }
+
+// Places returns where the type of a resource asks for it to be, and where else it can be; "" for nowhere.
+func (r *Resource) Places() (asked, other api.Place) {
+	k, asks := managed.KindOf(r.Type, r.node.Get("provider").String(""))
+	_, held := managed.KindOf(r.Type, "aws")
+	ownServer := slices.ContainsFunc(append([]string{"image"}, serverKeys...),
+		func(key string) bool { return r.node.Get(key) != nil })
+	switch {
+	case asks && standIn(k) != "":
+		return api.PlaceAWS, api.PlaceRack
+	case asks:
+		return api.PlaceAWS, ""
+	case held && !ownServer:
+		return api.PlaceRack, api.PlaceAWS
+	}
+	return api.PlaceRack, ""
+}
+
+// standIn returns the type that the rack runs for a type of AWS; "" if it has none.
+func standIn(k managed.Kind) string {
+	if k.Type == api.TypeBucket || k.Type == typeFiles {
+		return k.Type
+	}
+	return k.Plain
+}
+
+// staysInRack reports whether the rack runs a resource that AWS could hold. A build that exists has settled that.
+func (l *loader) staysInRack(r *Resource, k managed.Kind) bool {
+	chosen := l.options.Places[r.Name]
+	switch {
+	case standIn(k) == "":
+		return false
+	case l.options.Outside != nil && k.Type == typeFiles:
+		return chosen == api.PlaceRack
+	case l.options.Outside != nil:
+		return !l.options.Outside(r.Name)
+	case l.lacks.places:
+		return !l.options.AWS && r.Type == k.Plain
+	}
+	return chosen == api.PlaceRack || !l.options.AWS
+}
+
+// standIn gives a resource the type that the rack runs for it.
+func (l *loader) standIn(r *Resource, k managed.Kind) {
+	r.As = standIn(k)
+	for _, f := range r.node.Get("options").Entries() {
+		if r.isVolume() || !slices.Contains(optionsOf(r.As), f.Name) || f.Name == "version" && r.version() == "" {
+			l.notAtAWS(f.Value)
+		}
+	}
+}
+
+// notAtAWS records that an option of a resource in the rack has no effect there.
+func (l *loader) notAtAWS(option *tree.Node) {
+	if option != nil {
+		l.OnlyFor("AWS", option.Path)
+		l.NotActing(option.Path)
+	}
+}
+
+// version returns the option that is the tag of the image of a resource; "" for none.
+func (r *Resource) version() string {
+	if strings.HasPrefix(r.Type, "elasticache-") { // its versions are no tags of images
+		return ""
+	}
+	return r.Options["version"]
+}
+
+// isVolume reports whether a resource is a file system in the rack.
+func (r *Resource) isVolume() bool { return r.As == typeFiles }
+
+// fileSystems turns the mounts of file systems in the rack into shared volumes. It needs all services.
+func (l *loader) fileSystems(m *Manifest) {
+	volumeFor := func(mount api.Mount) (v api.Volume, ok bool) {
+		server, dir, _ := strings.Cut(mount.Share, ":")
+		v = api.Volume{Name: "efs-" + strings.ReplaceAll(server, "_", "-"), Sub: strings.Trim(dir, "/"), Path: mount.Path,
+			ReadOnly: mount.ReadOnly, Shared: true}
+		return v, slices.ContainsFunc(m.Resources, func(r Resource) bool { return string(r.Name) == server && r.isVolume() })
+	}
+	isVolume := func(mount api.Mount) bool {
+		_, ok := volumeFor(mount)
+		return ok
+	}
+	for i := range m.Services {
+		s, spec := &m.Services[i], &m.Services[i].Spec
+		if spec.InitContainer != nil && slices.ContainsFunc(spec.InitContainer.Mounts, isVolume) {
+			l.Problem(s.node.Get("initContainer"), "service %s: in the rack a file system is a volume, which no init "+
+				"container gets", tree.Short(string(spec.Name))).Hint("prepare the files in a hook, or at the start of the service")
+		}
+		if slices.ContainsFunc(spec.Mounts, isVolume) && !spec.WritesSharedVolume() {
+			spec.Overlap = true // old and new copies write side by side, as at AWS
+		}
+		for _, mount := range spec.Mounts {
+			if v, ok := volumeFor(mount); ok {
+				spec.Volumes = append(spec.Volumes, v)
+			}
+		}
+		spec.Mounts = slices.DeleteFunc(spec.Mounts, isVolume)
+	}
+}
+
+// placeNotes says which resources are not what their type suggests.
+func (m *Manifest) placeNotes() (notes []string) {
+	for i := range m.Resources {
+		switch r := &m.Resources[i]; {
+		case r.isVolume():
+			notes = append(notes, fmt.Sprintf("resource %s is not at AWS: it is a volume in the rack, on one node", r.Name))
+		case r.As != "" && r.Type != api.TypeBucket:
+			notes = append(notes, fmt.Sprintf("resource %s is not at AWS: it runs in the rack, as a %s", r.Name, r.As))
+		case r.Type == api.TypeMailbox && r.Service != nil && !r.Given:
+			notes = append(notes, fmt.Sprintf("resource %s is a mailbox, which delivers nothing; to read it: "+
+				"slipway resources console %[1]s", r.Name))
+		}
+	}
+	return notes
+}
+
+// Runs reports whether a rack can run a type of resource, without an account at AWS.
+func Runs(kind string) bool {
+	k, _ := managed.KindOf(kind, "")
+	_, known := resourceTemplates[cmp.Or(k.Plain, kind)]
+	return known
+}
