@@ -37,7 +37,7 @@ func (v *View) DataOf(a *api.App) (databases []*api.ServiceSpec, volumes []*api.
 	for i := range r.Services {
 		switch spec := &r.Services[i]; {
 		case !spec.Pinned():
-		case spec.Resource != "":
+		case spec.Database() != "":
 			databases = append(databases, spec)
 		case !slices.ContainsFunc(volumes, func(r *api.VolumeRecord) bool { return r.Service == spec.Home() }):
 			volumes = append(volumes, slices.DeleteFunc(v.VolumesOf(spec.HomeIn(a.Name)),

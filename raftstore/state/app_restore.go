@@ -50,7 +50,7 @@ func (c *change) beginAppRestore(cmd BeginAppRestore) *api.Error {
 // beginPart begins the restore of one part. The value of the change is then the ID of its record.
 func (c *change) beginPart(a *api.App, b *api.AppBackup, part *api.BackupPart, suffix string) *api.Error {
 	k := api.ServiceKey{App: a.Name, Service: part.Service}
-	if spec, ok := c.SpecAt(k); !ok || !spec.Pinned() || spec.Resource != part.Type {
+	if spec, ok := c.SpecAt(k); !ok || !spec.Pinned() || spec.Database() != part.Type {
 		return api.Errorf(api.CodeConflict,
 			"backup %s has %s, which app %s does not have any more, so nothing was restored; go back to its release first: slipway releases rollback %s -a %[3]s",
 			b.ID, part.Called(), a.Name, b.Release)

@@ -43,7 +43,7 @@ var byMachines = []Command{
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes
 	BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{}, // see volume_upgrade_test.go
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
-	PutAuthorities{}, PutImportPassword{}, NoteShared{}, EndRename{},
+	PutAuthorities{}, PutImportPassword{}, PutBucketKeys{}, NoteShared{}, EndRename{},
 }
 
 // byUsers are all the others, each so that it changes something after those before it.

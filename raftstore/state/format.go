@@ -51,6 +51,7 @@ const (
 	FormatForgotten    = 13 // a revert can go to a standby that was the primary, which the servers had forgotten
 	formatWayBack      = 13 // a deployment backs up volumes before another image gets them
 	FormatHeld         = 13 // held manifests, shared values, stopped and renamed apps, invitations, former domains
+	FormatPlaces       = 13 // the rack chooses where resources are, runs buckets and mailboxes, and gives Postgres TLS
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 
@@ -102,7 +103,7 @@ func Later() map[uint32][]Command {
 			BeginOwnedRestore{}, RetryRestore{}, UseRestore{}, ClaimData{}, SettleData{}, CancelOperation{},
 			BeginClone{}, MoveClone{}, EndClone{}, DropClone{},
 			HoldChanges{}, BeginRename{}, RenameApp{}, EndRename{}, PutShared{}, NoteShared{}, RemoveShared{},
-			SetDomain{}, ForgetDomain{},
+			SetDomain{}, ForgetDomain{}, PutBucketKeys{},
 		},
 	}
 	maps.Copy(later, upcoming())

@@ -43,7 +43,7 @@ func (v *View) HeldJob(j *Job) *api.Blocker {
 		return b
 	}
 	for _, r := range v.DataUsedBy(j.App, &j.Runs) {
-		if r.Resource != "" && v.Primary(r.Key()) == nil && !v.Unwanted(r) {
+		if r.Serves() && v.Primary(r.Key()) == nil && !v.Unwanted(r) {
 			return &api.Blocker{Text: fmt.Sprintf("%s is down; see: slipway status -a %s", r.Name(), r.App)}
 		}
 	}

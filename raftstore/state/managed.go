@@ -173,6 +173,11 @@ type (
 		ID     string
 		Sealed []byte
 	}
+	// PutBucketKeys stores the URL with the keys of a new bucket.
+	PutBucketKeys struct {
+		ID     string
+		Sealed []byte
+	}
 	// NoteResource records what AWS says about a resource, or why it refuses a call.
 	NoteResource struct {
 		ID       string
@@ -190,6 +195,7 @@ func (RemoveAccount) Type() string     { return "remove_aws" }
 func (MoveResource) Type() string      { return "move_resource" }
 func (NoteResource) Type() string      { return "note_resource" }
 func (PutAuthorities) Type() string    { return "put_rds_authorities" }
+func (PutBucketKeys) Type() string     { return "put_bucket_keys" }
 func (PutImportPassword) Type() string { return "put_import_password" }
 
 // cloudEvent is what an applied command leaves in the history; without a type, nothing.
@@ -241,6 +247,18 @@ func (p PutImportPassword) Apply(c *Cloud, _ time.Time) (cloudEvent, *api.Error)
 	i, known := c.at(p.ID)
 	if !known || !c.Resources[i].Imported() {
 		return cloudEvent{}, api.NotFound("imported database", p.ID, nil)
+	}
+	one := c.Resources[i]
+	one.Sealed = p.Sealed
+	c.put(i, true, one)
+	return cloudEvent{App: one.App}, nil
+}
+
+// Apply implements Command.
+func (p PutBucketKeys) Apply(c *Cloud, _ time.Time) (cloudEvent, *api.Error) {
+	i, known := c.at(p.ID)
+	if !known || c.Resources[i].Type != api.TypeBucket || c.Resources[i].Phase != managed.Creating {
+		return cloudEvent{}, api.NotFound("new bucket", p.ID, nil)
 	}
 	one := c.Resources[i]
 	one.Sealed = p.Sealed

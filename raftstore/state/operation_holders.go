@@ -219,7 +219,7 @@ func (v *View) DataUsedBy(app api.AppName, spec *api.ServiceSpec) (all []*api.Vo
 
 // borrows is needs for a process that is no copy. It gets the volumes of the first copy.
 func borrows(spec *api.ServiceSpec, r *api.VolumeRecord) bool {
-	return needs(spec, r) && (r.Resource != "" || spec.LendsVolumes() && r.Slot == api.LentSlot)
+	return needs(spec, r) && (r.Serves() || spec.LendsVolumes() && r.Slot == api.LentSlot)
 }
 
 // needs reports whether a service has the volumes of a record, or links or depends on its database.
@@ -231,14 +231,14 @@ func needs(spec *api.ServiceSpec, r *api.VolumeRecord) bool {
 		name, _, _ := strings.Cut(link, ":")
 		return api.ResourceName(name).Service() == r.Service
 	}
-	return r.Resource != "" && (slices.ContainsFunc(spec.Resources, links) ||
+	return r.Serves() && (slices.ContainsFunc(spec.Resources, links) ||
 		slices.ContainsFunc(spec.DependsOn, func(d api.Dependency) bool { return d.Service == r.Service }))
 }
 
 // stoppedUnder reports whether the rack has stopped a database of a process since that was created.
 func (v *View) stoppedUnder(p *api.Process, spec *api.ServiceSpec) bool {
 	for _, r := range v.DataUsedBy(p.App, spec) {
-		if r.Resource == "" {
+		if !r.Serves() {
 			continue
 		}
 		for q := range v.ProcessesOf(r.Key()) {

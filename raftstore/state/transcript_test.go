@@ -39,6 +39,7 @@ var commands = func() map[string]reflect.Type {
 		LogInPerson{}, RenewPerson{}, RemovePerson{}, AdmitPerson{}, LogInJob{}, SweepLogins{},
 		PutTeam{}, RemoveTeam{}, MoveApp{},
 		SetAccount{}, RemoveAccount{}, MoveResource{}, NoteResource{}, PutValues{}, PutAuthorities{}, PutImportPassword{},
+		PutBucketKeys{},
 	} {
 		out[c.Type()] = reflect.TypeOf(c)
 	}

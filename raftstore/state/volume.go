@@ -145,7 +145,8 @@ func (v *View) GenerationOf(p *api.Process, spec *api.ServiceSpec) (record *api.
 func (v *View) NewVolume(p *api.Process, spec *api.ServiceSpec) api.VolumeRecord {
 	r := api.VolumeRecord{
 		ID: api.VolumeID("V" + strings.ToUpper(strings.TrimPrefix(string(p.ID), "p"))), App: p.App, Service: spec.Home(),
-		Slot: volumeSlot(spec, p.Slot), Resource: spec.Resource, PerNode: spec.Agent, Generations: 1,
+		Slot: volumeSlot(spec, p.Slot), Resource: spec.Database(), Bucket: spec.Resource == api.TypeBucket,
+		PerNode: spec.Agent, Generations: 1,
 		Current: api.Generation{Number: 1, Node: p.Node, NodeName: v.NodeName(p.Node), Created: p.Created},
 	}
 	if a, ok := v.App(p.App); ok {
@@ -308,7 +309,7 @@ func (c *change) noteVolumes(before *api.ProcessStatus, p *api.Process) {
 			c.event("volume.found", r.App, r.Name(), "on node "+g.NodeName)
 		}
 		g.Missing, r.PerNode = time.Time{}, spec.Agent
-		if healthy || spec.Resource == "" {
+		if healthy || spec.Database() == "" {
 			g.Used, r.Shared = withVolumes(g.Used, spec, r.Slot), union(r.Shared, spec.SharedVolumes())
 		}
 		if healthy && p.Kind == api.KindService {

@@ -55,7 +55,7 @@ func (c *change) beginRestoreFrom(cmd BeginRestore, from api.AppName) *api.Error
 	if from != a.Name { // a clone that has not been deployed
 		spec, ok = c.SpecFor(cmd.Key)
 	}
-	if !ok || spec.Resource == "" || a.Deleting {
+	if !ok || spec.Database() == "" || a.Deleting {
 		return api.NotFound("database", string(cmd.Key.Service.Resource()), nil)
 	}
 	usable := func(b *api.Backup) bool { return b.ID == cmd.Backup && b.Status.Kept() }

@@ -128,7 +128,7 @@ func (c *change) toRestore(from *api.VolumeRecord, cmd BeginFileRestore) (r api.
 	switch {
 	case a.Deleting:
 		return r, api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
-	case !ok || !spec.Pinned() || spec.Resource != "":
+	case !ok || !spec.Pinned() || spec.Database() != "":
 		return r, api.Errorf(api.CodeConflict,
 			"app %s has no service %s with volumes, so nothing was restored; deploy a manifest that has it", k.App, k.Service)
 	case a.Name == from.App:

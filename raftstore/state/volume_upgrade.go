@@ -97,7 +97,7 @@ func (c *change) database(k api.ServiceKey) (api.VolumeRecord, *api.ServiceSpec,
 	}
 	spec, ok := c.Spec(c.TargetRelease(&a), k.Service)
 	known := c.RecordedVolumes(k)
-	if !ok || spec.Resource == "" || a.Deleting || len(known) == 0 {
+	if !ok || spec.Database() == "" || a.Deleting || len(known) == 0 {
 		return api.VolumeRecord{}, nil, api.NotFoundSee("database", string(k.Service.Resource()), nil,
 			"slipway resources -a "+string(k.App))
 	}
