@@ -74,7 +74,7 @@ peers: node
 
 ## build: the binaries, in bin/
 build:
-	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog ./cmd/slipbox
 
 ## cli: the command line for other systems, in bin/
 cli: OUT = bin
@@ -88,7 +88,7 @@ cli:
 ## deb: the Debian package, in bin/ (see docs/install.md)
 deb: OUT = bin
 deb:
-	$(GO) build -ldflags '$(LDFLAGS)' -o '$(OUT)/' ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog
+	$(GO) build -ldflags '$(LDFLAGS)' -o '$(OUT)/' ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog ./cmd/slipbox
 	@scripts/deb.sh '$(VERSION)' '$(OUT)' '$(OUT)'
 
 ## release: packages, the command line for each system and their checksums, in bin/release

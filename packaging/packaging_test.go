@@ -100,7 +100,7 @@ func TestVersions(t *testing.T) {
 func fakeBinaries(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	for _, name := range []string{"slipway", "slipwayd", "sliplog"} {
+	for _, name := range []string{"slipway", "slipwayd", "sliplog", "slipbox"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\necho "+name+"\n"), 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -117,7 +117,7 @@ func compareWithDeb(t *testing.T, dir, arch string) {
 	fromDeb, fromTar := t.TempDir(), unpack(t, file)+"/files"
 	mustRun(t, "dpkg-deb", "-x", deb, fromDeb)
 	mustRun(t, "diff", "-r", fromDeb, fromTar)
-	for _, program := range []string{"slipway", "slipwayd", "sliplog"} {
+	for _, program := range []string{"slipway", "slipwayd", "sliplog", "slipbox"} {
 		mustRun(t, "grep", "-q", program+" v1.2.3 linux/"+arch, fromTar+"/usr/bin/"+program)
 	}
 }

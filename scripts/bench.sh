@@ -6,6 +6,7 @@ set -eu
 
 part 1-rack SLIPWAY_BENCH ./e2e/rack
 part 1-data SLIPWAY_BENCH_DATA ./e2e/rack TestBenchData
+part 1-bucket SLIPWAY_BENCH_BUCKET ./e2e/rack TestBenchBucket
 part 1-point SLIPWAY_BENCH_POINT ./e2e/rack TestBenchPoint
 part 1-volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
 part 1-image SLIPWAY_BENCH_IMAGE ./e2e/cluster TestBenchImage

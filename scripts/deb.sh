@@ -43,7 +43,7 @@ put() { # put MODE FROM… TO, a directory below the root
 		shift
 	done
 }
-put 0755 "$bin/slipway" "$bin/slipwayd" "$bin/sliplog" usr/bin
+put 0755 "$bin/slipway" "$bin/slipwayd" "$bin/sliplog" "$bin/slipbox" usr/bin
 put 0644 packaging/systemd/slipway-server.service packaging/systemd/slipway-agent.service lib/systemd/system
 put 0644 packaging/etc/server.env packaging/etc/agent.env etc/slipway
 put 0644 packaging/prometheus/alerts.yml usr/share/slipway/prometheus
@@ -57,7 +57,7 @@ output() { # output TO COMMAND…, a file below the root with what the command p
 	install -D -m 0644 /dev/null "$to"
 	"$@" >"$to"
 }
-output usr/share/doc/slipway/copyright scripts/notices.sh "$bin/slipway" "$bin/slipwayd" "$bin/sliplog"
+output usr/share/doc/slipway/copyright scripts/notices.sh "$bin/slipway" "$bin/slipwayd" "$bin/sliplog" "$bin/slipbox"
 for program in slipway slipwayd; do
 	output "usr/share/bash-completion/completions/$program" "$native/$program" completion bash
 	output "usr/share/zsh/vendor-completions/_$program" "$native/$program" completion zsh

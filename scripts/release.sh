@@ -25,7 +25,7 @@ for program in slipway slipwayd; do
 done
 for arch in amd64 arm64; do
 	echo "building for $arch" >&2
-	for program in slipway slipwayd sliplog; do
+	for program in slipway slipwayd sliplog slipbox; do
 		build linux $arch $program "$work/$arch/$program"
 	done
 	ARCH=$arch NATIVE=$work/native TAR=yes scripts/deb.sh "$version" "$work/$arch" "$work/out" >/dev/null

@@ -60,5 +60,5 @@ Try next:
   curl -k $(url)
   bin/slipway scale web --count 3 -a hello && bin/slipway ps -a hello
   bin/slipway env set GREETING=hi --promote -a hello && bin/slipway why web -a hello
-  bin/slipway deploy examples/shop    # a page, a worker and a timer with postgres and redis
+  bin/slipway deploy examples/shop    # a page, a worker and a timer with postgres, redis, a bucket and mail
 TXT

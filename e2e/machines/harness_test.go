@@ -54,7 +54,7 @@ for top in usr etc; do
 done
 for part in lib cache log; do mount --bind $part /var/$part; done
 [ ! -e key ] || exit 0
-rm -rf /etc/slipway /usr/bin/slipway /usr/bin/slipwayd /usr/bin/sliplog
+rm -rf /etc/slipway /usr/bin/slipway /usr/bin/slipwayd /usr/bin/sliplog /usr/bin/slipbox
 : >/var/lib/dpkg/status
 printf 'root:x:0:0::%s:/bin/sh\nsshd:x:990:990::/run/sshd:/bin/false\n' "$DISK/home" >/etc/passwd
 printf '%s:x:%d:990::/:/bin/sh\n' admin 1001 guest 1002 >>/etc/passwd
@@ -167,6 +167,9 @@ func (l *lab) local(program string, args ...string) string {
 // deb makes a package of the programs in bin with the scripts of a source tree, in a directory with its checksum.
 func (l *lab) deb(tree, version, bin string) (file string) {
 	l.t.Helper()
+	if box := programs.Box(l.t); filepath.Dir(box) != bin {
+		l.local("ln", "-f", box, bin)
+	}
 	file = l.local(filepath.Join(tree, "scripts/deb.sh"), version, bin, l.path("release-"+version))
 	file = file[strings.LastIndex(file, "\n")+1:] // on a new machine, Go first names the modules that it downloads
 	l.local("sh", "-c", `cd "$0" && sha256sum slipway_* >SHA256SUMS`, filepath.Dir(file))

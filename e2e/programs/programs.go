@@ -37,17 +37,33 @@ var current = sync.OnceValues(func() (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
+	return dir, buildLocked(dir, "slipway/cmd/slipway", "slipway/cmd/slipwayd", "slipway/cmd/sliplog",
+		"slipway/e2e/rack/testapp")
+})
+
+// buildLocked is Build, when no other process builds into the directory.
+func buildLocked(dir string, packages ...string) error {
 	lock, err := os.Open(dir)
 	if err != nil {
-		return "", err
+		return err
 	}
 	defer lock.Close()
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return "", fmt.Errorf("lock %s: %w", dir, err)
+		return fmt.Errorf("lock %s: %w", dir, err)
 	}
-	return dir, Build(dir, "slipway/cmd/slipway", "slipway/cmd/slipwayd", "slipway/cmd/sliplog",
-		"slipway/e2e/rack/testapp")
-})
+	return Build(dir, packages...)
+}
+
+// Box builds slipbox beside the other programs, and returns its path. It takes long to compile, so only the tests of
+// buckets and mailboxes ask for it.
+func Box(t testing.TB) string {
+	t.Helper()
+	dir := Need(t)
+	if err := buildLocked(dir, "slipway/cmd/slipbox"); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, "slipbox")
+}
 
 // Next returns a directory with the next version of the programs that run on machines: one format and one protocol
 // further (raftstore/state/format_next.go). It is named like the version.

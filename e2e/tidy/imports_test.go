@@ -24,11 +24,13 @@ var layers = []layer{
 	{"runtime", "", "another engine can take the place of containerd"},
 	{"agent/router", "runtime/logfmt", "it goes on serving while the agent and containerd are away"},
 	{"cmd/slipway", "manifest", "it is built for macOS and Windows too"},
+	{"cmd/slipbox", "", "it runs in the containers of apps"},
 	{"cmd/sliplog", "runtime/logfmt", "one runs beside every container, so it must stay small"},
 }
 
 // awsSDK are the packages that may use the SDK of AWS.
-const awsSDK = "server/cloud/aws server/cloud/kms server/edge/dnsrecords agent/ec2 internal/awsjson cmd/slipway/stack"
+const awsSDK = "server/cloud/aws server/cloud/kms server/edge/dnsrecords agent/ec2 internal/awsjson cmd/slipway/stack " +
+	"cmd/slipbox/bucket examples/shop"
 
 func below(pkg, folders string) bool {
 	return slices.ContainsFunc(strings.Fields(folders), func(f string) bool { return within(pkg, f) })
@@ -44,6 +46,8 @@ func forbidden(pkg, path string) string {
 		return "what is shipped needs nothing of the tests"
 	case within(path, "github.com/aws/aws-sdk-go-v2") && !below(pkg, awsSDK):
 		return "a rack works without AWS, and the SDK is a quarter of the daemon; only these use it: " + awsSDK
+	case within(path, "github.com/versity") && pkg != "cmd/slipbox/bucket":
+		return "it brings a minute of dependencies to compile, which only slipbox has"
 	case within(path, "github.com/hashicorp/nomad"):
 		return "its licence is not ours"
 	case within(path, "github.com/hashicorp/hcl") && pkg != "cmd/slipway/nomad",
