@@ -49,6 +49,28 @@ func TestResponseHeaders(t *testing.T) {
 }
 
 // TestCORS: the router answers preflights, which have no login. Nothing else passes the login that way.
+// TestNamesKeepTheirSpelling, on both HTTP servers: the first requests of a connection, and the later ones.
+func TestNamesKeepTheirSpelling(t *testing.T) {
+	g := newRig(t)
+	rt := routeTo(backend(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header()["x-amz-meta-owner"], w.Header()["ETag"] = []string{"ann", "bob"}, []string{"1"}
+		w.Header()["x-frame-options"] = []string{"SAMEORIGIN"}
+	}))
+	request := "GET / HTTP/1.1\r\nHost: " + rt.Hosts[0] + "\r\n"
+	for frames, options := range map[string]*api.HTTP{
+		"SAMEORIGIN": nil, "DENY": {Headers: []api.Header{{Name: "X-Frame-Options", Value: "DENY"}}},
+	} {
+		rt.HTTP = options
+		g.apply(rt)
+		got := g.raw(strings.Repeat(request+"\r\n", 4) + request + "Connection: close\r\n\r\n")
+		for _, line := range []string{"x-amz-meta-owner: ann", "x-amz-meta-owner: bob", "ETag: 1", "x-frame-options: " + frames} {
+			if strings.Count(got, line+"\r\n") != 5 || strings.Count(strings.ToLower(got), "x-frame-options") != 5 {
+				t.Errorf("five answers must have %q:\n%s", line, got)
+			}
+		}
+	}
+}
+
 func TestCORS(t *testing.T) {
 	const allow = "Access-Control-Allow-Origin"
 	var reached atomic.Int32

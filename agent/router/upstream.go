@@ -272,6 +272,10 @@ func (x *exchange) writeHead(h http1.Response, up *upload) {
 	}
 	x.coder = x.web.Compress(h.Status, header)
 	x.status, x.wroteHeader = h.Status, true
+	if x.r.ProtoMajor == 1 {
+		x.web.Finish(h.Status)
+		h.Fields.Spell(header)
+	}
 	x.w.WriteHeader(h.Status)
 }
 

@@ -2,6 +2,7 @@ package http1
 
 import (
 	"bufio"
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -55,7 +56,7 @@ func (w *ResponseWriter) WriteHeader(status int) {
 	w.start(status)
 	for name, values := range w.header {
 		for _, v := range values {
-			w.add(name, v)
+			w.add(field{Name: name, Value: v})
 		}
 	}
 	if _, ok := w.header["Content-Type"]; ok { // nil if the response must have none
@@ -70,7 +71,7 @@ func (w *ResponseWriter) Forward(h Response) {
 	w.start(h.Status)
 	w.typed = true
 	for _, f := range h.Fields {
-		w.add(f.Name, f.Value)
+		w.add(f)
 	}
 	w.complete()
 }
@@ -90,7 +91,8 @@ func (w *ResponseWriter) start(status int) {
 }
 
 // add writes a line of the header, unless it says how the connection is used, which is decided here.
-func (w *ResponseWriter) add(name, value string) {
+func (w *ResponseWriter) add(f field) {
+	name, value := f.Name, f.Value
 	switch name {
 	case "Connection":
 		w.last = w.last || value == "close"
@@ -113,7 +115,7 @@ func (w *ResponseWriter) add(name, value string) {
 		w.dated = true
 	}
 	if !strings.HasPrefix(name, http.TrailerPrefix) {
-		w.field(name, value)
+		w.field(cmp.Or(f.Written, name), value)
 	}
 }
 

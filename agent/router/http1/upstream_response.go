@@ -29,8 +29,8 @@ type Response struct {
 	Keep bool
 }
 
-// field is a line of a header.
-type field struct{ Name, Value string }
+// field is a line of a header. Written is its name as the process has spelt it, which some clients tell apart.
+type field struct{ Name, Value, Written string }
 
 // Fields are the lines of a header in their order, with canonical names. Most responses go on as they came, so they
 // need no http.Header.
@@ -49,6 +49,21 @@ func (f Fields) Header() http.Header {
 		header[field.Name] = values[i : i+1 : i+1]
 	}
 	return header
+}
+
+// Spell gives the names in a header the spelling of the fields. It must be the last to use the header before that is
+// sent. Names that a server looks up itself stay canonical.
+func (f Fields) Spell(header http.Header) {
+	for _, field := range f {
+		switch field.Name {
+		case field.Written, "Connection", "Content-Encoding", "Content-Length", "Content-Type", "Date", "Trailer":
+			continue
+		}
+		if values, ok := header[field.Name]; ok {
+			header[field.Written] = values
+			delete(header, field.Name)
+		}
+	}
 }
 
 // Malformed describes a malformed response of the process; the client gets a 502.
@@ -206,6 +221,7 @@ func parseFields(s string, f *framing) (Fields, error) {
 		if !ok || !isToken(name) {
 			return nil, Malformed("header line")
 		}
+		written := name
 		name, value = http.CanonicalHeaderKey(name), strings.Trim(value, " \t")
 		if !validValue(value) {
 			return nil, Malformed("header value")
@@ -218,13 +234,13 @@ func parseFields(s string, f *framing) (Fields, error) {
 			}
 			continue
 		}
-		fields = append(fields, field{name, value})
+		fields = append(fields, field{name, value, written})
 	}
 	if listed != nil {
 		fields = drop(fields, listed)
 	}
 	if f != nil && f.lengths > 0 {
-		fields = append(fields, field{"Content-Length", strconv.FormatInt(f.length, 10)})
+		fields = append(fields, field{Name: "Content-Length", Value: strconv.FormatInt(f.length, 10)})
 	}
 	return fields, nil
 }

@@ -91,6 +91,9 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 		}
 		rt := c.route(rs, problem)
 		rt.Gate, rt.Asleep = t.Gates.Of(rs.Key), t.Asleep[rs.Key]
+		if rs.Bucket {
+			rt.Gate = nil
+		}
 		for _, ts := range rs.Targets {
 			ap, err := netip.ParseAddrPort(ts.Addr)
 			if err == nil && ap.Port() == 0 && len(rs.Balancers) > 0 {

@@ -54,18 +54,24 @@ func (e *Exchange) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
 // WriteHeader sends the head of the response.
 func (e *Exchange) WriteHeader(status int) {
-	if status >= http.StatusOK && !e.begun {
-		e.begun = true
-		e.Identify(e.Header())
-		e.setHeaders(e.Header())
-		if e.unknown {
-			e.Header()["Www-Authenticate"] = []string{`Basic realm="` + string(e.options.key.App) + `", charset="UTF-8"`}
-		}
-		if e.retry > 0 {
-			e.Header()["Retry-After"] = []string{strconv.Itoa(e.retry)}
-		}
-	}
+	e.Finish(status)
 	e.ResponseWriter.WriteHeader(status)
+}
+
+// Finish adds the headers of the service to a final response, once.
+func (e *Exchange) Finish(status int) {
+	if e == nil || status < http.StatusOK || e.begun {
+		return
+	}
+	e.begun = true
+	e.Identify(e.Header())
+	e.setHeaders(e.Header())
+	if e.unknown {
+		e.Header()["Www-Authenticate"] = []string{`Basic realm="` + string(e.options.key.App) + `", charset="UTF-8"`}
+	}
+	if e.retry > 0 {
+		e.Header()["Retry-After"] = []string{strconv.Itoa(e.retry)}
+	}
 }
 
 // Write sends a part of the body.
