@@ -39,7 +39,7 @@ func (l processNetworks) Add(ctx context.Context, a *api.Assignment) (runtime.Ne
 	}
 	e.Hostname = cmp.Or(a.Spec.Hostname, e.Hostname)
 	return runtime.Network{
-		NetNS: e.NetNS, Hostname: e.Hostname, Hosts: e.HostsFile(a.Spec.Hosts),
+		NetNS: e.NetNS, Hostname: e.Hostname, Hosts: e.HostsFile(l.net.Addresses(a.Spec.Hosts)),
 		ResolvConf: l.net.ResolvConf(string(a.App), a.Spec.DNS),
 	}, e.Addr.String(), nil
 }

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -37,6 +38,8 @@ type Config struct {
 	// Command starts a program that calls ChildMain: path and arguments. Empty means this
 	// program with the argument "builder".
 	Command []string
+	// Box is the path of the program of api.BoxImage. Empty means the one beside this program.
+	Box string
 	// Cgroup is the parent of all build steps, for example "slipway-build". It belongs to this
 	// Builder alone.
 	Cgroup string
@@ -73,7 +76,7 @@ func (c *Config) setDefaults() error {
 	if err != nil {
 		return fmt.Errorf("builder: %w", err)
 	}
-	c.Root = root
+	c.Root, c.Box = root, cmp.Or(c.Box, boxBeside())
 	if len(root) > 80 {
 		return api.Errorf(api.CodeInvalid, "builder: the path of the root directory %q is longer than 80 bytes", root)
 	}

@@ -26,6 +26,9 @@ import (
 // mirror copies a prebuilt image into the app's repository, byte for byte, for the platforms of the rack. Like a build
 // it looks in the rack's registry first.
 func (b *Builder) mirror(ctx context.Context, job *Job, image string) (api.Image, error) {
+	if image == api.BoxImage {
+		return b.box(ctx, job)
+	}
 	started := time.Now()
 	what := fmt.Sprintf("image %q", image)
 	upstream := upstreamTransport(stepnet.Egress{Deny: b.config.Deny, Local: net.InterfaceAddrs})
@@ -63,16 +66,8 @@ func copyImage(
 	if err != nil {
 		return api.Image{}, err
 	}
-	out, err := found.describe(job.App)
+	out, err := store(ctx, job.App, found, rack)
 	if err != nil {
-		return out, err
-	}
-	to, err := name.NewTag(fmt.Sprintf("%s/%s:mirror-%s", api.RackHost, job.App,
-		strings.TrimPrefix(out.Digest, "sha256:")[:12]))
-	if err != nil {
-		return out, err
-	}
-	if err := found.write(to, remote.WithContext(ctx), remote.WithTransport(rack)); err != nil {
 		return out, err
 	}
 	last, err := earlierTag(job.App, image)
@@ -80,6 +75,19 @@ func copyImage(
 		return out, err
 	}
 	return out, remote.Tag(last, found.tagged, remote.WithContext(ctx), remote.WithTransport(rack))
+}
+
+// store pushes an image to the repository of an app.
+func store(ctx context.Context, app api.AppName, found *pulled, rack http.RoundTripper) (api.Image, error) {
+	out, err := found.describe(app)
+	if err != nil {
+		return out, err
+	}
+	to, err := name.NewTag(fmt.Sprintf("%s/%s:mirror-%s", api.RackHost, app, strings.TrimPrefix(out.Digest, "sha256:")[:12]))
+	if err != nil {
+		return out, err
+	}
+	return out, found.write(to, remote.WithContext(ctx), remote.WithTransport(rack))
 }
 
 // earlierTag returns the tag, in the app's repository, of what an image's name last resolved to.

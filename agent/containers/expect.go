@@ -41,7 +41,7 @@ func (c *Engine) expect(a *api.Assignment) error {
 		case used && (absent || empty && a.Spec.Resource != "" && !exists(dir+unusedSuffix)):
 			return api.Errorf(api.CodeNotFound, "volume %s %s, in %s%s; see: slipway volumes -a %s", v.Name, api.VolumeMissing,
 				dir, alsoThere(c.otherGenerations(a, v)), a.App).Because(api.ReasonVolumeMissing)
-		case !used && a.Spec.Resource != "":
+		case !used && a.Spec.Database() != "":
 			err = beginDatabase(dir, absent || empty)
 		default:
 			err = nil

@@ -34,10 +34,23 @@ func files(a *api.Assignment, list []api.File) (out []runtime.File, err error) {
 			return nil, api.Errorf(api.CodeInvalid,
 				"service %s: release %s has no content for the file %s; deploy the app again", a.Service, a.Release, f.Path)
 		}
+		if f.Config == api.BundleConfig {
+			text += nodeAuthorities()
+		}
 		out = append(out,
 			runtime.File{Path: f.Path, Text: text, Private: f.Secret != "", Writable: f.Writable, Executable: f.Executable})
 	}
 	return out, nil
+}
+
+// nodeAuthorities returns the CAs that this machine trusts, from where Debian or Red Hat have them.
+func nodeAuthorities() string {
+	for _, file := range []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"} {
+		if text, err := os.ReadFile(file); err == nil {
+			return string(text)
+		}
+	}
+	return ""
 }
 
 // mountConfigs adds the configs that are files and directories of the source to a container with all its other mounts.

@@ -11,7 +11,7 @@ import (
 // routerAt returns where processes find a router that listens on a host. A name that does not resolve keeps the router
 // from starting, too.
 func routerAt(host string, j joinFlags) network.Router {
-	r := network.Router{Ports: []uint16{uint16(j.http), uint16(j.https)}}
+	r := network.Router{Ports: []uint16{uint16(j.http), uint16(j.https)}, HTTPS: uint16(j.https)}
 	if at, err := net.ResolveTCPAddr("tcp", net.JoinHostPort(host, "0")); err == nil && at.IP == nil {
 		r.Addr = netip.IPv4Unspecified()
 	} else if err == nil {
