@@ -19,6 +19,7 @@ type bucket struct {
 	files      *s3.Server // nil until somebody uses Objects
 	closed     bool       // to the public
 	uploadDays int
+	user       *user // whom its policy lets in
 }
 
 var validBucket = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
@@ -55,6 +56,10 @@ func (c *Cloud) rest(w http.ResponseWriter, r *http.Request, signed []string, id
 		action = "PutBucketPublicAccessBlock"
 	case r.Method == "PUT" && q.Has("lifecycle"):
 		action = "PutLifecycleConfiguration"
+	case r.Method == "PUT" && q.Has("policy"):
+		action = "PutBucketPolicy"
+	case r.Method == "PUT" && q.Has("cors"):
+		action = "PutBucketCORS"
 	case versioning:
 		action = "PutBucketVersioning"
 	case tagging:
@@ -91,6 +96,9 @@ func (c *Cloud) bucket(action, name string, r *http.Request, body []byte) (node,
 		return nil, &refusal{http.StatusNotFound, "NoSuchBucket", "The specified bucket does not exist"}
 	case action == "PutBucketPublicAccessBlock" || action == "PutLifecycleConfiguration":
 		return nil, b.protect(r, body)
+	case action == "PutBucketPolicy":
+		return nil, c.admit(b, body)
+	case action == "PutBucketCORS":
 	case action == "PutBucketVersioning":
 		var in struct{ Status string }
 		if err := xml.Unmarshal(body, &in); err != nil || in.Status != "Enabled" && in.Status != "Suspended" {

@@ -61,6 +61,7 @@ type Cloud struct {
 	caches    map[string]*cache
 	buckets   map[string]*bucket
 	queues    map[string]*queue
+	users     map[string]*user
 	topics    map[string]*topic
 	values    map[string]string // of parameters and secrets
 	logs      map[string]*LogGroup
@@ -82,8 +83,8 @@ func New(now func() time.Time) *Cloud {
 	return &Cloud{Now: now, calls: map[string]int{}, databases: map[string]*database{}, subnets: map[string][]string{},
 		snapshots: map[string]*database{}, caches: map[string]*cache{}, buckets: map[string]*bucket{},
 		queues: map[string]*queue{}, topics: map[string]*topic{}, values: map[string]string{}, logs: map[string]*LogGroup{},
-		systems: map[string]*fileSystem{},
-		groups:  map[string]*Group{}, machines: map[string]*Machine{}, targets: map[string]*targetGroup{}}
+		systems: map[string]*fileSystem{}, users: map[string]*user{},
+		groups: map[string]*Group{}, machines: map[string]*Machine{}, targets: map[string]*targetGroup{}}
 }
 
 // Client returns an HTTP client whose calls all end here, whatever their address.
@@ -199,7 +200,7 @@ func (c *Cloud) gate(signed []string, action string) (*refusal, Fault) {
 	switch {
 	case signed[1] != AccessKey:
 		return &refusal{http.StatusForbidden, "InvalidClientTokenId", "The security token included in the request is invalid."}, None
-	case signed[2] != Region:
+	case signed[2] != Region && (signed[3] != "iam" || signed[2] != iamRegion):
 		return &refusal{http.StatusForbidden, "SignatureDoesNotMatch", "Credential should be scoped to a valid region."}, None
 	case fault == Throttle:
 		return refuse("Throttling", "Rate exceeded"), None
@@ -281,6 +282,11 @@ func (c *Cloud) actions() map[string]func(form) (node, *refusal) {
 		"elasticloadbalancing:DescribeTargetHealth":       c.listHealth,
 		"elasticloadbalancing:RegisterTargets":            c.changeTargets(true),
 		"elasticloadbalancing:DeregisterTargets":          c.changeTargets(false),
+		"iam:CreateUser":                                  c.createUser,
+		"iam:CreateAccessKey":                             c.ofUser(c.createAccessKey),
+		"iam:ListAccessKeys":                              c.ofUser(listAccessKeys),
+		"iam:DeleteAccessKey":                             c.ofUser(deleteAccessKey),
+		"iam:DeleteUser":                                  c.ofUser(c.deleteUser),
 		"sns:CreateTopic":                                 c.createTopic,
 		"sns:ListTopics":                                  c.listTopics,
 		"sns:DeleteTopic":                                 c.deleteTopic,

@@ -143,8 +143,8 @@ func (b *buckets) Change(ctx context.Context, r *state.ManagedResource) error {
 func (b *buckets) Delete(ctx context.Context, r *state.ManagedResource) error {
 	_, err := b.api.DeleteBucket(ctx, &s3.DeleteBucketInput{Bucket: &r.ID, ExpectedBucketOwner: b.owner()})
 	switch {
-	case refusedAs(err, "NoSuchBucket"):
-		return nil
+	case err == nil, refusedAs(err, "NoSuchBucket"):
+		return b.revoke(ctx, r.ID)
 	case refusedAs(err, "BucketNotEmpty"):
 		return kept{err}
 	}

@@ -325,7 +325,11 @@ func (t *loop) ask(ctx context.Context, a *account, act steps.Act) error {
 	if err != nil {
 		return err
 	}
-	return from.Create(ctx, withSource(c, r), password)
+	err = from.Create(ctx, withSource(c, r), password)
+	if b, isBucket := from.(*buckets); isBucket {
+		return t.giveKeys(ctx, b, r, err)
+	}
+	return err
 }
 
 // propose reports whether a command was applied.

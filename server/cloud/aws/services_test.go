@@ -82,6 +82,12 @@ func everyKind(t *testing.T) {
 			t.Errorf("%s is listed as %+v", k.Type, one)
 		}
 		r.Address = all[id].Address
+		for range 3 { // a user can have two keys
+			if b, isBucket := s.(*buckets); isBucket {
+				_, err := b.grant(t.Context(), id)
+				must("grant", err)
+			}
+		}
 		if r.Options = changes[k.Type]; r.Options != nil {
 			must("change", s.Change(t.Context(), r))
 		}
@@ -224,7 +230,8 @@ func rights(t *testing.T, c *awsfake.Cloud, groups bool) {
 	for _, s := range managed.LeastPolicy().Statement {
 		for _, action := range s.Action {
 			service, _, _ := strings.Cut(action, ":")
-			if slices.Contains([]string{"autoscaling", "elasticloadbalancing"}, service) == groups && service != "iam" { // AWS calls that
+			if slices.Contains([]string{"autoscaling", "elasticloadbalancing"}, service) == groups &&
+				action != "iam:CreateServiceLinkedRole" { // AWS calls that
 				allowed = append(allowed, action)
 			}
 		}
