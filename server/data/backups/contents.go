@@ -111,6 +111,18 @@ func dialectOf(kind string) dialect {
 	return nil
 }
 
+// scanOf reads the contents of a dump of a type of resource. It returns nil for a type whose dumps it does not know.
+func scanOf(kind string, dump io.Reader, seed maphash.Seed) (*contents, error) {
+	if d := dialectOf(kind); d != nil {
+		return scan(dump, d, seed)
+	}
+	if kind == "mongodb" {
+		return scanArchive(dump, seed)
+	}
+	_, err := io.Copy(io.Discard, dump)
+	return nil, err
+}
+
 // wholeHeader is the first line of a dump of Tools.Backup. The key in it begins each of its marks.
 var wholeHeader = regexp.MustCompile(`^-- Slipway dump ([0-9a-f]+) of `)
 

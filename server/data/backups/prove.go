@@ -24,7 +24,10 @@ type Source func(use func(dump io.Reader) error) error
 func Prove(b *api.Backup, source Source, sh Shell) {
 	b.Tables, b.Rows, b.Message = 0, 0, ""
 	prove := proveSQL
-	if dialectOf(b.Type) == nil {
+	switch {
+	case manifest.ToolsOf(b.Type).Snapshot != "":
+		prove = proveDocuments
+	case dialectOf(b.Type) == nil:
 		prove = proveKeys
 	}
 	err := prove(b, source, sh)
@@ -46,7 +49,12 @@ type exitError interface {
 
 // rehearse loads a backup as a restore would.
 func rehearse(b *api.Backup, source Source, sh Shell, out io.Writer) error {
-	err := source(func(dump io.Reader) error { return sh(manifest.ToolsOf(b.Type).Rehearse, dump, out) })
+	return loadWith(manifest.ToolsOf(b.Type).Rehearse, source, sh, out)
+}
+
+// loadWith gives a backup to a script that loads it.
+func loadWith(script string, source Source, sh Shell, out io.Writer) error {
+	err := source(func(dump io.Reader) error { return sh(script, dump, out) })
 	switch exit, ended := errors.AsType[exitError](err); {
 	case !ended:
 		return err
@@ -60,15 +68,9 @@ func rehearse(b *api.Backup, source Source, sh Shell, out io.Writer) error {
 // whatever the app has written since.
 func proveSQL(b *api.Backup, source Source, sh Shell) error {
 	seed := maphash.MakeSeed()
-	var had *contents
-	if err := source(func(dump io.Reader) (err error) {
-		had, err = scan(dump, dialectOf(b.Type), seed)
+	had, err := scanWhole(b, source, seed)
+	if err != nil {
 		return err
-	}); err != nil {
-		return err
-	}
-	if !had.ended {
-		return damagedError{errors.New("the dump is not whole: its end is missing")}
 	}
 	if err := rehearse(b, source, sh, nil); err != nil {
 		return err
@@ -78,7 +80,41 @@ func proveSQL(b *api.Backup, source Source, sh Shell) error {
 		script = manifest.ToolsOf(b.Type).Export
 		had.notes = append(had.notes, api.BackupPartial)
 	}
-	found, err := scanOutput(sh, script, dialectOf(b.Type), seed)
+	return compare(b, had, sh, script)
+}
+
+// proveDocuments is proveSQL for a backup that ends with the changes made while it was written. Its documents are
+// compared without these. Then it is loaded again, with the changes and the indexes.
+func proveDocuments(b *api.Backup, source Source, sh Shell) error {
+	tools := manifest.ToolsOf(b.Type)
+	had, err := scanWhole(b, source, maphash.MakeSeed())
+	if err == nil {
+		err = loadWith(tools.Snapshot, source, sh, nil)
+	}
+	if err == nil {
+		err = compare(b, had, sh, tools.Backup)
+	}
+	if err == nil {
+		err = rehearse(b, source, sh, nil)
+	}
+	return err
+}
+
+// scanWhole returns the contents of a backup, if it has its end.
+func scanWhole(b *api.Backup, source Source, seed maphash.Seed) (had *contents, err error) {
+	err = source(func(dump io.Reader) (err error) {
+		had, err = scanOf(b.Type, dump, seed)
+		return err
+	})
+	if err == nil && !had.ended {
+		err = damagedError{errors.New("the dump is not whole: its end is missing")}
+	}
+	return had, err
+}
+
+// compare dumps a loaded backup again by a script. If all that it had is there, it records in b how much that is.
+func compare(b *api.Backup, had *contents, sh Shell, script string) error {
+	found, err := scanOutput(sh, script, b.Type, had.seed)
 	if err != nil {
 		return fmt.Errorf("it was loaded, but nothing was compared: %w", err)
 	}
@@ -91,10 +127,14 @@ func proveSQL(b *api.Backup, source Source, sh Shell) error {
 }
 
 // scanOutput returns the contents of the dump that a script writes.
-func scanOutput(sh Shell, script string, d dialect, seed maphash.Seed) (*contents, error) {
+func scanOutput(sh Shell, script, kind string, seed maphash.Seed) (*contents, error) {
 	dump, w := io.Pipe()
-	go func() { w.CloseWithError(sh(script, nil, w)) }() // scan reads until it has ended
-	c, err := scan(dump, d, seed)
+	defer dump.Close()
+	go func() { w.CloseWithError(sh(script, nil, w)) }() // it ends when dump is read or closed
+	c, err := scanOf(kind, dump, seed)
+	if _, own := errors.AsType[damagedError](err); own { // which says nothing about the backup
+		return nil, errors.New("its second dump cannot be read: " + err.Error())
+	}
 	if err == nil && !c.ended {
 		err = errors.New("its second dump has no end")
 	}

@@ -82,7 +82,7 @@ func CopyUpgrade(kind string, from, to Shell) (notes string, err error) {
 	if had == nil {
 		return "", compareKeys(tools.Count, from, to)
 	}
-	found, err := scanOutput(to, tools.Backup, dialectOf(kind), had.seed)
+	found, err := scanOutput(to, tools.Backup, kind, had.seed)
 	if err != nil {
 		return "", fmt.Errorf("count the rows in the new version: %w", err)
 	}
@@ -117,7 +117,7 @@ func compareKeys(count string, from, to Shell) error {
 	return nil
 }
 
-// transfer streams what a script of one server writes into a script of another, and returns its contents if it is SQL.
+// transfer streams what a script of one server writes into a script of another, and returns its known contents.
 func transfer(from Shell, dump string, to Shell, load, kind string) (had *contents, err error) {
 	out, w := io.Pipe()
 	in, loading := io.Pipe()
@@ -132,11 +132,7 @@ func transfer(from Shell, dump string, to Shell, load, kind string) (had *conten
 		in.CloseWithError(cmp.Or(err, io.ErrClosedPipe))
 		loaded <- err
 	}()
-	if d := dialectOf(kind); d != nil {
-		had, err = scan(io.TeeReader(out, loading), d, maphash.MakeSeed())
-	} else {
-		_, err = io.Copy(loading, out)
-	}
+	had, err = scanOf(kind, io.TeeReader(out, loading), maphash.MakeSeed())
 	loading.CloseWithError(err) // without an error, this is the end of the dump
 	out.CloseWithError(err)
 	return had, cmp.Or(err, <-dumped, <-loaded) // the first to fail has given its error to the others
