@@ -42,6 +42,9 @@ func showDatabase(l *call) (*page, error) {
 	data.State = cmp.Or(wrong.Of(api.TroubleDatabase, string(r.Name)), data.State)
 	if at, err := url.Parse(r.URL); err == nil && at.Host != "" {
 		data.Host, data.User, data.Database = at.Host, at.User.Username(), strings.TrimPrefix(at.Path, "/")
+		if r.Type == api.TypeBucket {
+			data.Host, data.Database = cmp.Or(at.Query().Get("endpoint"), "s3://"+at.Host), at.Host
+		}
 	} else if r.Service == "" {
 		data.Host = ""
 	}
@@ -53,11 +56,20 @@ func showDatabase(l *call) (*page, error) {
 			data.Users = append(data.Users, services[i].Name)
 		}
 	}
+	if r.Type == api.TypeMailbox {
+		return showMailbox(l, data), nil
+	}
 	data.Usage, data.Late = l.usage(r)
 	busy := slices.ContainsFunc(data.Backups, func(b api.Backup) bool { return b.Status == api.BackupRunning }) ||
 		data.Record != nil && data.Record.Restoring()
+	below := part{ID: "database-backups", Data: data}
+	if data.Record != nil && data.Record.Bucket { // its backups are those of a volume
+		busy = busy || data.Record.BackingUp() != nil
+		own := []volumeRow{{Record: data.Record}}
+		below = part{ID: "volumes", Data: dataPage{App: l.app(), Volumes: own, Deploys: l.deploys()}}
+	}
 	return &page{Title: fmt.Sprintf("%s of %s", r.Name, l.app()), Tab: "data", Busy: busy,
-		Parts: []part{{ID: "database", Data: data}, {ID: "database-backups", Data: data}}}, nil
+		Parts: []part{{ID: "database", Data: data}, below}}, nil
 }
 
 // usage measures a database once for each visit of its page. That runs a command in it, which the audit log records.
@@ -85,8 +97,11 @@ func askShowURL(l *call) (*form, error) {
 			if err == nil && r.URL == "" {
 				err = api.Errorf(api.CodeDenied, "resource %s is %s, and you may not see its URL", r.Name, r.Status)
 			}
-			return outcome{Title: "URL of " + string(name), Values: []secret{{"URL", r.URL}},
-				Says: "To reach it from your computer: " + l.command("resources proxy %s", name)}, err
+			out := outcome{Title: "URL of " + string(name), Values: []secret{{"URL", r.URL}}}
+			if r.Type != api.TypeBucket { // which has a public address
+				out.Says = "To reach it from your computer: " + l.command("resources proxy %s", name)
+			}
+			return out, err
 		},
 	}, nil
 }

@@ -29,7 +29,8 @@ func (l *call) newAppForm(f *form, name string) *form {
 
 // databaseTypes are the choices of a database, the usual ones first.
 var databaseTypes = []option{{"postgres", "Postgres"}, {"mysql", "MySQL"}, {"mariadb", "MariaDB"}, {"redis", "Redis"},
-	{"valkey", "Valkey"}, {"postgis", "PostGIS"}, {"memcached", "Memcached"}}
+	{"valkey", "Valkey"}, {"postgis", "PostGIS"}, {"mongodb", "MongoDB"}, {"memcached", "Memcached"},
+	{api.TypeBucket, "Bucket (S3)"}, {api.TypeMailbox, "Mail (SMTP)"}}
 
 // databaseField asks for the database of a new app, which may not start without it.
 var databaseField = field{Name: "database", Label: "Database", Kind: "choice",

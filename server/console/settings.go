@@ -188,6 +188,9 @@ func dataOf(r *api.VolumeRecord) string {
 	if r.Resource != "" {
 		return r.Resource + " " + r.Name()
 	}
+	if r.Bucket {
+		return "bucket " + r.Name()
+	}
 	return "volumes of " + r.Name()
 }
 
