@@ -11,6 +11,7 @@ import (
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/auth"
+	"slipway/server/control"
 )
 
 // authority signs certificates with the rack's current CA, whose key is encrypted in the replicated state.
@@ -128,4 +129,23 @@ func (a *authority) issue(hosts ...string) ([]byte, error) {
 		return nil, err
 	}
 	return issuePEM(ca, hosts)
+}
+
+// ServerCertificate is issue for a database.
+func (a *authority) ServerCertificate(hosts ...string) ([]byte, error) {
+	ca, err := a.active()
+	if err != nil {
+		return nil, err
+	}
+	cert, err := ca.IssueLasting(time.Now(), hosts...)
+	if err != nil {
+		return nil, err
+	}
+	return withKey(cert)
+}
+
+// processSecrets is all that is secret in the assignments of processes.
+type processSecrets struct {
+	*control.Secrets
+	*authority
 }

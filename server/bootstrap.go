@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/subtle"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -43,13 +44,18 @@ func issuePEM(ca *auth.CA, hosts []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return withKey(cert)
+}
+
+// withKey returns the chain of a certificate and its key in one PEM text.
+func withKey(cert tls.Certificate) ([]byte, error) {
 	var out []byte
 	for _, der := range cert.Certificate {
 		out = append(out, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
 	}
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	if err != nil {
-		return nil, fmt.Errorf("encode key for %s: %w", hosts[0], err)
+		return nil, fmt.Errorf("encode key for %s: %w", cert.Leaf.Subject.CommonName, err)
 	}
 	return append(out, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), nil
 }

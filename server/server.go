@@ -247,7 +247,8 @@ func (s *Server) openServices() (err error) {
 	s.sources.SetPeers(s.registry.Peers())
 	secrets := control.NewSecrets(s.keyring)
 	s.dispatch = dispatch.New(dispatch.Config{
-		Store: s.store, Secrets: secrets, Sources: nodeFiles{sourceFiles{s.sources, s}}, Now: time.Now, Log: s.cfg.Log,
+		Store: s.store, Secrets: processSecrets{secrets, s.authority},
+		Sources: nodeFiles{sourceFiles{s.sources, s}}, Now: time.Now, Log: s.cfg.Log,
 		Authorize: auth.AuthorizeNode, Issue: s.authority.issue, Leader: s.leaderAddr,
 		Servers:    func() *pb.Servers { return serverAddresses(s.store.View(), s.leaderID()) },
 		StickyKeys: func() [][]byte { return s.keyring.Derive("session cookies") },

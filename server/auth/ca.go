@@ -114,6 +114,15 @@ func (c *CA) CrossSign(next *CA) ([]byte, error) {
 // "*.app.example.com". It is valid for a year, and only for servers with these names: it does not identify a machine
 // of the rack.
 func (c *CA) Issue(now time.Time, hosts ...string) (tls.Certificate, error) {
+	return c.issue(now, leafLife, hosts)
+}
+
+// IssueLasting is Issue for a server that reads its certificate only when it starts. It is valid as long as the CA.
+func (c *CA) IssueLasting(now time.Time, hosts ...string) (tls.Certificate, error) {
+	return c.issue(now, c.cert.NotAfter.Sub(now), hosts)
+}
+
+func (c *CA) issue(now time.Time, life time.Duration, hosts []string) (tls.Certificate, error) {
 	if len(hosts) == 0 {
 		return tls.Certificate{}, api.Errorf(api.CodeInvalid, "issue a certificate: no host is given")
 	}
@@ -121,7 +130,7 @@ func (c *CA) Issue(now time.Time, hosts ...string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("issue a certificate for %s: %w", hosts[0], err)
 	}
-	der, err := c.sign(certificate(now, leafLife, clockSkew, hosts, x509.ExtKeyUsageServerAuth), key.Public())
+	der, err := c.sign(certificate(now, life, clockSkew, hosts, x509.ExtKeyUsageServerAuth), key.Public())
 	if err != nil {
 		return tls.Certificate{}, err
 	}

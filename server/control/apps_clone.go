@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 )
 
@@ -83,6 +84,9 @@ func (s *Server) fillCopy(
 	env, err := s.releaseEnv(release)
 	if err != nil {
 		return "", err
+	}
+	for name := range manifest.Mailboxes(release.Manifest, env) { // the login of a provider stays with its app
+		delete(env, name)
 	}
 	if len(env) > 0 {
 		_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: env, Replace: true, RequestId: call})

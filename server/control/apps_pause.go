@@ -71,7 +71,7 @@ func pausedBy(v *state.View, p *api.Process) *api.Pause {
 	}
 	spec, ok := v.Spec(p.Release, p.Service)
 	found := a.Pauses.Of(p.Service)
-	if !ok || !spec.Routed() || found == nil {
+	if !ok || !spec.Routed() || spec.Resource != "" || found == nil {
 		return nil
 	}
 	pause := *found

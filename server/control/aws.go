@@ -50,6 +50,11 @@ func (s *Server) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document,
 	if err := cmd.Account.Check(); err != nil {
 		return nil, pb.Error(err)
 	}
+	if cmd.Account.Default && v.Format() < state.FormatPlaces {
+		return nil, pb.Error(api.Errorf(api.CodeConflict,
+			"the rack has format %d, and --default needs format %d; finish the upgrade first: slipway rack upgrade",
+			v.Format(), state.FormatPlaces))
+	}
 	old, known := v.Cloud()
 	if known && len(old.Resources) > 0 && cmd.Account.Endpoint == "" { // they cannot move to another one
 		cmd.Account.Endpoint = old.Endpoint

@@ -36,6 +36,10 @@ func backupResource(v *state.View, a *api.App, name string) (*api.ServiceSpec, e
 			if spec.Resource == "" || len(spec.Volumes) == 0 {
 				continue
 			}
+			if spec.Name == api.ResourceName(name).Service() && spec.Database() == "" {
+				return nil, api.Errorf(api.CodeInvalid, "resource %s is a bucket, whose files are backed up like those of a "+
+					"volume; see: slipway volumes backups %[1]s -a %s", name, a.Name)
+			}
 			if spec.Name == api.ResourceName(name).Service() {
 				return spec, nil
 			}

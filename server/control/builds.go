@@ -183,13 +183,28 @@ func (s *Server) newBuild(
 	if err != nil {
 		return nil, err
 	}
-	m, err := manifest.Load(r.GetManifest(),
-		s.optionsFor(a.Name, manifest.Options{Env: shared.env, SkipRequired: of.lenient, Files: of.files}))
+	if options.Development {
+		if of.session, err = api.SessionVariables(options.Args); err != nil {
+			return nil, err
+		}
+	}
+	read, _ := overlay(v, a.Name, r.GetManifest(), shared.env, of.session)
+	o := s.optionsFor(a.Name, manifest.Options{Env: read, SkipRequired: of.lenient, Files: of.files})
+	m, err := manifest.Load(r.GetManifest(), o)
+	if err == nil {
+		if of.places = choosePlaces(v, a, m, of.moves); of.places != nil {
+			o.Places = of.places
+			m, err = manifest.Load(r.GetManifest(), o)
+		}
+	}
+	if err == nil && options.Promote {
+		err = s.checkLinked(v, a, m.Unlinked(), "nothing was built")
+	}
 	if err == nil && !of.lenient && of.moves == "" { // these repeat a manifest that has run
 		err = m.CheckSlips()
 	}
 	if err == nil {
-		err = cmp.Or(checkOrigins(v, a.Name, m, shared.env), checkTypes(v, a, m, shared.env), s.checkAlerts(m))
+		err = cmp.Or(checkOrigins(v, a.Name, m, read), checkTypes(v, a, m, read), s.checkAlerts(m))
 	}
 	if err != nil {
 		return nil, err
@@ -202,7 +217,7 @@ func (s *Server) newBuild(
 	build := &api.Build{
 		ID: id, App: a.Name, Description: r.GetDescription(), GitSHA: r.GetGitSha(), Source: r.GetSource(),
 		Manifest: r.GetManifest(), ManifestFile: r.GetManifestFile(), Options: options,
-		Services: specs,
+		Services: specs, Places: of.places,
 	}
 	if build.Project, err = projectOf(v, r); err != nil {
 		return nil, err

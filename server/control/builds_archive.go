@@ -3,6 +3,7 @@ package control
 import (
 	"archive/tar"
 	"bufio"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -174,6 +175,11 @@ func (s *Server) createImported(
 		return "", err
 	}
 	build.Options.Promote = found.moves != ""
+	for _, spec := range build.Services { // a database that was at AWS has brought the same image, for its client
+		if client, ok := images[spec.Name+api.ClientImage]; ok && spec.Resource != "" {
+			images[spec.Name] = cmp.Or(images[spec.Name], client)
+		}
+	}
 	build.Services = slices.DeleteFunc(build.Services, func(s api.ServiceSpec) bool { // only a build can fetch these
 		return images[s.Name].Digest == "" && (s.Resource != "" || isInitImage(build.Services, s.Name) ||
 			strings.HasSuffix(string(s.Name), api.ClientImage))

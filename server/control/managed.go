@@ -25,7 +25,7 @@ func (s *Server) managedResources(
 			continue
 		}
 		if r == nil {
-			all[i].Status, all[i].Waiting = "starting", r.Waits(all[i].Name)
+			all[i].Status, all[i].Place, all[i].Waiting = "starting", api.PlaceAWS, r.Waits(all[i].Name)
 			continue
 		}
 		info, err := s.managedInfo(ctx, r)
@@ -34,6 +34,9 @@ func (s *Server) managedResources(
 		}
 		if info.Status == "running" && r.State == state.ManagedStopped {
 			info.Status = "stopped"
+		}
+		if all[i].Type != info.Type {
+			info.Written = all[i].Type
 		}
 		all[i], listed[r.ID] = info, true
 	}
@@ -102,7 +105,8 @@ func (s *Server) detached(
 
 // managedInfo describes a resource. Only those who may see environments get its URL.
 func (s *Server) managedInfo(ctx context.Context, r *state.ManagedResource) (api.ResourceInfo, error) {
-	info := api.ResourceInfo{Name: r.Name, Type: r.Type, Status: r.Status(), AWS: r.ID, Waiting: r.Waits(r.Name)}
+	info := api.ResourceInfo{Name: r.Name, Type: r.Type, Status: r.Status(), Place: api.PlaceAWS, AWS: r.ID,
+		Waiting: r.Waits(r.Name)}
 	if info.Waiting == "" {
 		info.Waiting = r.Problem
 	}

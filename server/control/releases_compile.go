@@ -35,6 +35,9 @@ type release struct {
 	made map[string]string
 	// more has variables that the app will get before the build is created.
 	more map[string]string
+	// places and session are api.Build.Places and the variables of a developer; nil means those stored with the build.
+	places  map[api.ResourceName]api.Place
+	session map[string]string
 }
 
 // setBuild changes the build of the release; "" keeps it.
@@ -74,61 +77,24 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 		return nil, err
 	}
 	shared, err := s.withShared(s.cfg.Store.View(), r.app, env)
+	if err == nil && r.session == nil {
+		r.session, err = s.sessionOf(r.build)
+	}
 	if err != nil {
 		return nil, err
 	}
-	env = shared.env
+	env, replaced := overlay(s.cfg.Store.View(), r.app, r.manifest, shared.env, r.session)
 	secrets := api.ReleaseSecrets{Env: env}
 	out := &api.Release{
 		ID: r.id, App: r.app, Build: r.build, Author: r.author, Description: r.description,
-		Manifest: r.manifest, EnvNames: slices.Sorted(maps.Keys(env)), Shared: shared.versions,
+		Manifest: r.manifest, EnvNames: slices.Sorted(maps.Keys(shared.env)), Shared: shared.versions,
 	}
 	if r.build != "" {
-		o := s.optionsFor(r.app, manifest.Options{Env: env, Files: r.files, Placeholders: true, URL: s.publicURL(r.app)})
-		built := r.built
-		if built != nil {
-			o.Outside = outsideRack(built)
-		} else if b, stored := s.cfg.Store.View().Build(r.build); stored {
-			built, o.Outside = b.Services, outsideRack(b.Services)
-			if r.images == nil {
-				r.images = b.Images
-			}
-		}
-		passwords, err := s.passwords(r.app, r.manifest, o)
-		if err != nil {
-			return nil, err
-		}
-		o.SkipRequired, o.Passwords = r.lenient, passwords
-		m, err := manifest.Load(r.manifest, o)
-		if err == nil {
-			err = checkOrigins(s.cfg.Store.View(), r.app, m, env)
-		}
-		if err != nil {
-			return nil, err
-		}
-		out.Services, secrets = s.onPlatforms(dropUnbuiltInits(keepPages(m.Specs(), built), r.images), r.images),
-			m.Secrets(env)
-		leaveToOthers(s.cfg.Store.View(), r.app, out.Services)
-		if err := s.cfg.Store.View().SetHomes(r.app, out.Services); err != nil {
-			return nil, err
-		}
-		if err := hashLogins(out.Services, env, m.Services); err != nil {
-			return nil, err
-		}
-		if s.cfg.Store.View().Format() >= timersFormat {
-			out.Timers = m.Schedules()
-		}
-		out.Logs, out.Alerts, out.Jobs = s.logPolicy(m.Logs), m.Alerts, m.JobSpecs()
-		out.Drains, secrets.Drains = s.drains(r.app, m)
-		secrets.Resources, out.Managed = passwords, m.Managed()
-		if r.moves != "" {
-			err = movingResource(s.cfg.Store.View(), out, r.moves)
-		}
-		if err = cmp.Or(err, checkPlaces(s.cfg.Store.View(), out, r.moves),
-			confineRelease(s.cfg.Store.View(), out, &secrets)); err != nil {
+		if secrets, err = s.compileServices(r, env, out); err != nil {
 			return nil, err
 		}
 	}
+	secrets.Replaced = replaced
 	if err := cmp.Or(s.checkLogins(s.cfg.Store.View(), out, secrets), s.inherit(out, &secrets)); err != nil {
 		return nil, err
 	}
@@ -137,6 +103,61 @@ func (s *Server) compile(r release, env map[string]string) (*api.Release, error)
 		return nil, err
 	}
 	return out, nil
+}
+
+// compileServices fills a release from the manifest of its build, and returns its secrets.
+func (s *Server) compileServices(r release, env map[string]string, out *api.Release) (api.ReleaseSecrets, error) {
+	v, none := s.cfg.Store.View(), api.ReleaseSecrets{}
+	o := s.optionsFor(r.app, manifest.Options{
+		Env: env, Files: r.files, Placeholders: true, URL: s.publicURL(r.app), Places: r.places,
+	})
+	b, stored := v.Build(r.build)
+	if stored {
+		o.Places = b.Places
+	}
+	if r.built != nil {
+		o.Outside = outsideRack(r.built)
+	} else if stored {
+		r.built, o.Outside = b.Services, outsideRack(b.Services)
+		if r.images == nil {
+			r.images = b.Images
+		}
+	}
+	passwords, err := s.passwords(r.app, r.manifest, o)
+	if err != nil {
+		return none, err
+	}
+	o.SkipRequired, o.Passwords = r.lenient, passwords
+	m, err := manifest.Load(r.manifest, o)
+	if err == nil {
+		err = checkOrigins(v, r.app, m, env)
+	}
+	if err != nil {
+		return none, err
+	}
+	out.Services = s.onPlatforms(dropUnbuiltInits(keepPages(m.Specs(), r.built), r.images), r.images)
+	leaveToOthers(v, r.app, out.Services)
+	secrets := m.Secrets(env)
+	if secrets.Mailless, err = mailless(r.manifest, o, secrets); err != nil {
+		return none, err
+	}
+	if err := v.SetHomes(r.app, out.Services); err != nil {
+		return none, err
+	}
+	if err := hashLogins(out.Services, env, m.Services); err != nil {
+		return none, err
+	}
+	if v.Format() >= timersFormat {
+		out.Timers = m.Schedules()
+	}
+	out.Logs, out.Alerts, out.Jobs = s.logPolicy(m.Logs), m.Alerts, m.JobSpecs()
+	out.Drains, secrets.Drains = s.drains(r.app, m)
+	secrets.Resources, out.Managed = passwords, m.Managed()
+	if r.moves != "" {
+		err = movingResource(v, out, r.moves)
+	}
+	err = cmp.Or(err, checkPlaces(v, out, r.moves), confineRelease(v, out, &secrets))
+	return secrets, err
 }
 
 // publicURL returns manifest.Options.URL for an app: that of the first domain that a service has for itself, or else of
@@ -239,7 +260,7 @@ func pinResourceImages(
 	images = maps.Clone(images)
 	for i := range b.Services {
 		spec := &b.Services[i]
-		if spec.Resource == "" {
+		if spec.Resource == "" || spec.Image == api.BoxImage { // which follows the version of the rack
 			continue
 		}
 		if runs := v.Upgraded(b.App, spec); runs != nil && runs.Image == spec.Image {

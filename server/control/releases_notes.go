@@ -1,6 +1,7 @@
 package control
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -21,7 +22,7 @@ func (s *Server) releaseNotes(r *api.Release) ([]string, error) {
 	}
 	v := s.cfg.Store.View()
 	return slices.Concat(read.Notes, renameNotes(v, r), upgradeNotes(v, r), cloneNotes(v, r), s.unkeptVolumes(r),
-		s.riskNotes(v, r)), nil
+		s.overlayNotes(r), s.riskNotes(v, r)), nil
 }
 
 // checkLinks refuses a release with a service that uses a resource but gets no address for it, because the service
@@ -29,10 +30,18 @@ func (s *Server) releaseNotes(r *api.Release) ([]string, error) {
 // resource.
 func (s *Server) checkLinks(v *state.View, a *api.App, r *api.Release) error {
 	read, err := s.summarize(r)
-	if err != nil || len(read.Unlinked) == 0 {
+	if err != nil {
 		return err
 	}
-	lacking := slices.Clone(read.Unlinked)
+	return s.checkLinked(v, a, read.Unlinked, fmt.Sprintf("release %s (v%d) was not deployed", r.ID, r.Number))
+}
+
+// checkLinked is checkLinks for what a manifest has unlinked. The error begins with result.
+func (s *Server) checkLinked(v *state.View, a *api.App, unlinked []string, result string) error {
+	if len(unlinked) == 0 {
+		return nil
+	}
+	lacking := slices.Clone(unlinked)
 	if active, ok := v.Release(a.Release); ok {
 		before, err := s.summarize(active)
 		if err != nil {
@@ -44,8 +53,8 @@ func (s *Server) checkLinks(v *state.View, a *api.App, r *api.Release) error {
 		return nil
 	}
 	return api.Errorf(api.CodeConflict,
-		"release %s (v%d) was not deployed: %s; if the service does not need the resource, remove it from the service in the manifest",
-		r.ID, r.Number, strings.Join(lacking, "; "))
+		"%s: %s; if the service does not need the resource, remove it from the service in the manifest",
+		result, strings.Join(lacking, "; "))
 }
 
 // buildNotes returns the last lines for the log of a build. An imported build has no log.
@@ -74,7 +83,7 @@ func (s *Server) notesOfBuild(b *api.Build) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := s.options(manifest.Options{Env: secrets.Env, SkipRequired: true, Files: secrets.Files})
+	o := s.options(manifest.Options{Env: secrets.Env, SkipRequired: true, Files: secrets.Files, Places: b.Places})
 	o.AllowPrivileged = true
 	m, err := manifest.Load(b.Manifest, o)
 	if err != nil {

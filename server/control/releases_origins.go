@@ -17,6 +17,9 @@ func checkOrigins(v *state.View, app api.AppName, m *manifest.Manifest, env map[
 		a = &api.App{Name: app}
 	}
 	tolerated := func(r *manifest.Resource, option string) bool {
+		if a.Preview != nil && r.As != "" { // it begins empty in any case
+			return true
+		}
 		active, ok := v.Release(a.Release)
 		if !ok || active.Managed[r.Name] == nil && outsideRack(active.Services)(r.Name) {
 			return false

@@ -64,8 +64,8 @@ func (s *Server) summarize(r *api.Release) (*manifestSummary, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := manifest.Options{Env: env, AllowPrivileged: s.cfg.AllowPrivileged, Outside: outsideRack(r.Services),
-		AWS: r.Managed != nil, CheckHostPaths: true, Files: files}
+	o := s.optionsOf(r,
+		manifest.Options{Env: env, AllowPrivileged: s.cfg.AllowPrivileged, CheckHostPaths: true, Files: files})
 	m, err := manifest.Load(r.Manifest, o)
 	out := &manifestSummary{}
 	if err != nil {

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -27,10 +28,9 @@ func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 	if err != nil {
 		return nil, pb.Error(err)
 	}
-	m, err := manifest.Load(release.Manifest, manifest.Options{
+	m, err := manifest.Load(release.Manifest, s.optionsOf(release, manifest.Options{
 		Env: secrets.Env, Passwords: secrets.Resources, SkipRequired: true, AllowPrivileged: true,
-		Outside: outsideRack(release.Services), AWS: release.Managed != nil,
-	})
+	}))
 	if err != nil {
 		return nil, pb.Error(err)
 	}
@@ -55,20 +55,29 @@ func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 	for _, name := range slices.Sorted(maps.Keys(secrets.Resources)) {
 		if kept := v.VolumesOf(api.ServiceKey{App: a.Name, Service: name.Service()}); len(kept) > 0 {
 			out = append(out,
-				api.ResourceInfo{Name: nameInRack(v, a, name), Type: kept[0].Resource, Status: "detached"})
+				api.ResourceInfo{Name: nameInRack(v, a, name), Type: cmp.Or(kept[0].Resource, api.TypeBucket), Status: "detached",
+					Place: api.PlaceRack})
 		}
 	}
 	return documents(s.managedResources(ctx, v, a, release, out))
 }
 
 func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceInfo {
-	info := api.ResourceInfo{Name: r.Name, Type: r.Type, URL: r.URL, Status: "elsewhere"}
-	if r.Service == nil {
-		if r.URL == "" {
-			info.Status = "unsupported"
-		}
+	info := api.ResourceInfo{Name: r.Name, Type: r.Kind(), URL: r.URL, Status: "elsewhere"}
+	if info.Type != r.Type {
+		info.Written = r.Type
+	}
+	switch {
+	case r.Service == nil && r.As != "": // a volume
+		info.Status, info.Place = "running", api.PlaceRack
+		return info
+	case r.Service == nil && r.URL == "":
+		info.Status = "unsupported"
+		return info
+	case r.Service == nil || r.Given:
 		return info
 	}
+	info.Place = api.PlaceRack
 	info.Service, info.Image, info.Status = r.Service.Spec.Name, r.Service.Spec.Image, "starting"
 	info.Port = r.Service.Spec.Port.Number
 	key := api.ServiceKey{App: a.Name, Service: info.Service}
@@ -95,9 +104,12 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 			break
 		}
 	}
-	tools := manifest.ToolsOf(r.Type)
+	tools := manifest.ToolsOf(r.Kind())
 	info.Console, info.Export, info.Import = inShell(tools.Console), inShell(tools.Export), inShell(tools.Import)
 	info.Connections = inShell(tools.Connections)
+	if r.Type == api.TypeMailbox {
+		info.Console, info.Export = api.MailCommand("console"), api.MailCommand("export")
+	}
 	return info
 }
 

@@ -86,7 +86,7 @@ func (s *Server) readMove(ctx context.Context, r *pb.MoveResourceRequest) (*move
 	if err := m.types(); err != nil {
 		return nil, err
 	}
-	m.Done = placeOf(v, a, m.Name) == place(r.GetTo()) && m.now.ID == a.Release && !stoppedForMove(m.now)
+	m.Done = placeOf(v, a, m.Name) == api.Place(r.GetTo()) && m.now.ID == a.Release && !stoppedForMove(m.now)
 	m.Stopped, m.Paused, m.Deploys = stoppedForMove(m.now), pausedForMove(a), deploys(v, a)
 	m.Failure = m.failure()
 	if m.Done {
@@ -219,7 +219,7 @@ func (s *Server) retyped(m *move) (text string, options map[string]string, err e
 			"resource %s has aliases or a login in the manifest, which AWS would not have; add a resource there, and copy the data: slipway resources copy",
 			m.Name)
 	}
-	for i := range read.Resources { // without an account, the rack runs also those with a type of AWS
+	for i := range read.Resources { // its type may ask for the new place already
 		if r := &read.Resources[i]; r.Name == m.Name && (r.Managed != "") != m.toAWS {
 			if text, err = manifest.Retype(text, m.Name, r.Type, m.Becomes); err != nil {
 				return "", nil, err

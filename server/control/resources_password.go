@@ -48,6 +48,9 @@ func (s *Server) passwordCommand(
 ) (state.Command, error) {
 	last := r.Password
 	switch {
+	case manifest.ToolsOf(r.Resource).Logins == "":
+		return nil, api.Errorf(api.CodeInvalid, "resource %s cannot have two passwords at a time, so the rack does not "+
+			"change it; add another resource, and copy the data: slipway resources copy", r.Name())
 	case step != "" && step != "finish" && step != "undo":
 		return nil, api.Errorf(api.CodeInvalid, "the change of a password has no step %.80q", step)
 	case step != "" && (last == nil || last.Phase != api.PasswordRolling):

@@ -6,46 +6,104 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
+	"slipway/manifest"
+	"slipway/manifest/values"
 	"slipway/raftstore/state"
-)
-
-// place is where the data of a resource are.
-type place string
-
-// The places.
-const (
-	placeUnknown place = ""
-	placeRack    place = managed.ToRack
-	placeAWS     place = managed.ToAWS
 )
 
 // placeOf returns the place that the release in force uses for a resource. If the release does not have it, the last
 // one that was deployed with it counts.
-func placeOf(v *state.View, a *api.App, name api.ResourceName) place {
-	if p := placeIn(v, a.Release, name); p != placeUnknown {
-		return p
+func placeOf(v *state.View, a *api.App, name api.ResourceName) api.Place {
+	return placeIn(v, lastWith(v, a, name), name)
+}
+
+// lastWith returns the release that placeOf goes by; "" if there is none.
+func lastWith(v *state.View, a *api.App, name api.ResourceName) api.ReleaseID {
+	if placeIn(v, a.Release, name) != "" {
+		return a.Release
 	}
 	for d := range v.Deployments(a.Name) {
-		if p := placeIn(v, d.Release, name); p != placeUnknown && d.Status == api.DeploySucceeded {
-			return p
+		if d.Status == api.DeploySucceeded && placeIn(v, d.Release, name) != "" {
+			return d.Release
 		}
 	}
-	return placeUnknown
+	return ""
+}
+
+// placesIn returns api.Build.Places for a release.
+func placesIn(v *state.View, release api.ReleaseID) map[api.ResourceName]api.Place {
+	if r, ok := v.Release(release); ok {
+		if b, ok := v.Build(r.Build); ok {
+			return b.Places
+		}
+	}
+	return nil
+}
+
+// optionsOf returns the options with which the manifest of a release gives its resources as they are.
+func (s *Server) optionsOf(r *api.Release, o manifest.Options) manifest.Options {
+	o.Outside, o.AWS, o.URL = outsideRack(r.Services), r.Managed != nil, s.publicURL(r.App)
+	if r.Build == "" {
+		return o
+	}
+	if b, ok := s.cfg.Store.View().Build(r.Build); ok {
+		o.Places = b.Places
+	}
+	return o
+}
+
+// choosePlaces returns api.Build.Places for a new build. A resource stays where the rack has put it. A new one of a
+// type of AWS is in the rack if there is no account, and a new plain one is at AWS if that is the default. A clone has
+// the places of its origin. moves is the resource whose data have just been copied to where its type asks.
+func choosePlaces(
+	v *state.View, a *api.App, m *manifest.Manifest, moves api.ResourceName,
+) (places map[api.ResourceName]api.Place) {
+	c, account := v.Cloud()
+	account = account && a.Preview == nil
+	for i := range m.Resources {
+		r := &m.Resources[i]
+		asked, other := r.Places()
+		if other == "" || r.Given || r.Name == moves || v.Format() < state.FormatPlaces {
+			continue
+		}
+		last := lastWith(v, a, r.Name)
+		if origin, ok := v.App(a.Origin); ok && last == "" {
+			last = lastWith(v, origin, r.Name)
+		}
+		inRack := len(v.VolumesOf(api.ServiceKey{App: a.Name, Service: r.Name.Service()})) > 0
+		elsewhere := placesIn(v, last)[r.Name] == other
+		switch {
+		case !account:
+			elsewhere = asked == api.PlaceAWS
+		case last != "":
+		case asked == api.PlaceAWS: // its first deployment may have failed
+			elsewhere = inRack
+		default:
+			elsewhere = c.Default && !inRack
+		}
+		if elsewhere {
+			places = values.With(places, r.Name, other)
+		}
+	}
+	return places
 }
 
 // placeIn returns the place that a release uses. While a database moves into the rack, its release has both.
-func placeIn(v *state.View, release api.ReleaseID, name api.ResourceName) place {
+func placeIn(v *state.View, release api.ReleaseID, name api.ResourceName) api.Place {
 	r, ok := v.Release(release)
 	if !ok {
-		return placeUnknown
+		return ""
 	}
 	if r.Managed[name] != nil {
-		return placeAWS
+		return api.PlaceAWS
 	}
 	if spec, ok := v.Spec(release, name.Service()); ok && spec.Resource != "" {
-		return placeRack
+		return api.PlaceRack
 	}
-	return placeUnknown
+	if placesIn(v, release)[name] == api.PlaceRack { // a file system, which has no service
+		return api.PlaceRack
+	}
+	return ""
 }
 
 // checkPlaces refuses a release whose databases would begin empty, or with old data, because the present data are
@@ -63,7 +121,7 @@ func checkPlaces(v *state.View, r *api.Release, moves api.ResourceName) error {
 		if name == moves {
 			continue
 		}
-		if len(v.VolumesOf(api.ServiceKey{App: a.Name, Service: name.Service()})) > 0 && placeOf(v, a, name) != placeAWS {
+		if len(v.VolumesOf(api.ServiceKey{App: a.Name, Service: name.Service()})) > 0 && placeOf(v, a, name) != api.PlaceAWS {
 			return api.Errorf(api.CodeConflict,
 				"resource %s has its data in the rack, and not at AWS; write the type that it had, or move it first: slipway resources move %s --to aws -a %s",
 				name, name, a.Name)
@@ -76,7 +134,7 @@ func checkPlaces(v *state.View, r *api.Release, moves api.ResourceName) error {
 	}
 	for i := range r.Services {
 		one := placeHeld(c, a, &r.Services[i])
-		if one == nil || one.Name == moves || r.Managed[one.Name] != nil || placeOf(v, a, one.Name) == placeRack {
+		if one == nil || one.Name == moves || r.Managed[one.Name] != nil || placeOf(v, a, one.Name) == api.PlaceRack {
 			continue
 		}
 		return api.Errorf(api.CodeConflict,

@@ -14,7 +14,8 @@ func TestStoredSecretsLoseNothing(t *testing.T) {
 		Env: env, Services: map[api.ServiceName]api.ServiceSecrets{"web": {Env: env}}, Configs: env, Generated: env, References: env,
 		Resources: map[api.ResourceName]string{"db": "x"}, Timers: map[api.TimerName][]string{"t": {"x"}},
 		Drains: map[api.ResourceName]api.DrainTarget{"logs": {URL: "tcp://logs.test:514"}}, Placeholders: true,
-		Logins:  map[api.ServiceName]api.DatabaseLogin{"resource-db": env},
+		Logins:   map[api.ServiceName]api.DatabaseLogin{"resource-db": env},
+		Replaced: map[string]*string{"A": new("x"), "B": nil}, Mailless: &api.ReleaseSecrets{Env: env},
 		Imports: map[api.ResourceName]string{"db": "y"},
 		Jobs:    map[api.JobName]api.JobSecrets{"j": {Command: []string{"x"}}},
 	}

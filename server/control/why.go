@@ -309,7 +309,7 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 	info := serviceInfo(w.view, a.Name, r, spec)
 	w.Status = fmt.Sprintf("%d of %d ready", info.Ready, info.Count)
 	name := string(spec.Name)
-	if p := a.Pauses.Of(spec.Name); p != nil && spec.Routed() {
+	if p := a.Pauses.Of(spec.Name); p != nil && spec.Routed() && spec.Resource == "" {
 		w.pause(a, p)
 	}
 	if info.Waiting != "" {

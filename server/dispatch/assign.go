@@ -26,6 +26,8 @@ type secrets interface {
 	Managed(r *state.ManagedResource) (string, error)
 	Logins(r *api.VolumeRecord) (api.Logins, error)
 	Values(v *state.CloudValues) (map[string]string, error)
+	// ServerCertificate returns a new certificate of the rack's CA, and its key, in PEM.
+	ServerCertificate(hosts ...string) ([]byte, error)
 }
 
 // assignment returns the assignment of a process.
@@ -64,7 +66,11 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	if err := from.settleLogins(&a); err != nil {
 		return api.Assignment{}, err // that of a rehearsal may still have real ones
 	}
+	if err := from.addCertificate(&a); err != nil {
+		return a, err
+	}
 	addStandby(v, p, &a)
+	useCertificate(&a)
 	err := addGeneration(v, p, &a)
 	return a, err
 }
@@ -120,7 +126,7 @@ func asCopy(p *api.Process) bool {
 
 // addSecrets adds what the release keeps encrypted: variables, commands and files.
 func (o *origin) addSecrets(a *api.Assignment) (err error) {
-	if o.secret, err = openRelease(o.v, o.app, o.release, o.spec, o.open); err != nil {
+	if o.secret, err = openRelease(o.v, o.app, o.release, o.spec, o.p.Rehearses() != "", o.open); err != nil {
 		return err
 	}
 	if o.secret, err = fillPlaceholders(o.v, o.app, o.p, o.secret, o.open); err != nil {
@@ -279,6 +285,8 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	options := build.Options
 	options.Args = secrets.Args
 	args := links.Resolve(secrets.Env, nil, nil, values)
+	session, _ := api.SessionVariables(secrets.Args) // a build for development was refused with an error
+	maps.Copy(args, session)
 	maps.Copy(args, secrets.Args)
 	a.Build = &api.BuildAssignment{ID: build.ID, Source: build.Source, Services: build.Services, Args: args,
 		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created, Fork: fork}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"slipway/api"
@@ -57,6 +58,10 @@ func (plain) Job(*state.Job) (api.JobSecrets, error)            { return api.Job
 func (plain) Certificate(r *state.Certificate) (string, error)  { return string(r.Sealed), nil }
 func (plain) TicketKeys(r *state.TicketKeys) (string, error)    { return string(r.Sealed), nil }
 func (plain) Managed(r *state.ManagedResource) (string, error)  { return string(r.Sealed), nil }
+func (plain) ServerCertificate(hosts ...string) ([]byte, error) {
+	return []byte("certificate of " + strings.Join(hosts, ", ")), nil
+}
+
 func (plain) Values(v *state.CloudValues) (out map[string]string, err error) {
 	if v != nil {
 		err = json.Unmarshal(v.Sealed, &out)

@@ -70,7 +70,7 @@ func (o *origin) addOwnImage(a *api.Assignment, j *state.Job) (err error) {
 	release, ok := o.v.Release(j.Release)
 	if !ok {
 		release = &api.Release{}
-	} else if o.secret, err = openRelease(o.v, o.app, release, &j.Runs, o.open); err != nil {
+	} else if o.secret, err = openRelease(o.v, o.app, release, &j.Runs, false, o.open); err != nil {
 		return err
 	}
 	a.Spec, a.Image = j.Runs, build.Images[j.Runs.Name]

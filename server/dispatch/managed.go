@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"cmp"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,9 +16,12 @@ import (
 // openRelease decrypts the secrets of a release. The environment of a service gets the variables of the resources that
 // AWS holds for it, because their addresses are known only now, and the values that it only refers to.
 func openRelease(
-	v *state.View, a *api.App, r *api.Release, spec *api.ServiceSpec, open secrets,
+	v *state.View, a *api.App, r *api.Release, spec *api.ServiceSpec, rehearses bool, open secrets,
 ) (api.ReleaseSecrets, error) {
 	secret, err := open.Release(r)
+	if rehearses {
+		secret = secret.WithoutMail()
+	}
 	held := valuesOf(v, a)
 	if err != nil || r.Managed == nil && held == nil {
 		return secret, err
@@ -45,7 +47,8 @@ func openRelease(
 			password = cmp.Or(secret.Imports[held.Name], password)
 		}
 		kind, _ := managed.KindOf(held.Type, "")
-		links.Fill(env, variables, kind.URL(held.Address, password))
+		links.Fill(env, variables[:1], kind.URL(held.Address, password)) // the first is that of the URL
+		links.Fill(env, variables, kind.Parts(held.Address, password))
 	}
 	mine.Env = env
 	services := map[api.ServiceName]api.ServiceSecrets{spec.Name: mine}
@@ -56,52 +59,6 @@ func openRelease(
 	}
 	secret.Services = services
 	return secret, nil
-}
-
-// The file with the CAs of RDS in a container. No config of a manifest can have its ID.
-const (
-	authoritiesFile   = "/etc/slipway/rds-ca.pem"
-	authoritiesConfig = "slipway:rds-ca"
-)
-
-// addAuthorities gives a process that uses a database of RDS the CAs that sign its certificate. Node.js finds them by
-// itself, and other drivers can be given the file.
-func (o *origin) addAuthorities(a *api.Assignment) {
-	c, ok := o.v.Cloud()
-	if !ok || c.Authorities == "" || !slices.ContainsFunc(o.spec.Resources, o.isDatabase) || covered(&a.Spec) {
-		return
-	}
-	file := api.File{Path: authoritiesFile, Config: authoritiesConfig}
-	a.Spec.Files = append(slices.Clip(a.Spec.Files), file)
-	if a.Spec.InitContainer != nil {
-		own := *a.Spec.InitContainer
-		own.Files, a.Spec.InitContainer = append(slices.Clip(own.Files), file), &own
-	}
-	configs := map[string]string{authoritiesConfig: c.Authorities}
-	maps.Copy(configs, a.Configs)
-	a.Configs = configs
-	for _, name := range []string{"NODE_EXTRA_CA_CERTS", "RDS_CA_FILE"} {
-		if _, set := a.Env[name]; !set {
-			a.Env[name] = authoritiesFile
-		}
-	}
-}
-
-// covered reports whether a service has something of its own where the file with the CAs would be.
-func covered(spec *api.ServiceSpec) bool {
-	above := func(path string) bool {
-		return strings.HasPrefix(authoritiesFile+"/", strings.TrimSuffix(path, "/")+"/")
-	}
-	return slices.ContainsFunc(spec.Files, func(f api.File) bool { return above(f.Path) }) ||
-		slices.ContainsFunc(spec.Mounts, func(m api.Mount) bool { return above(m.Path) }) ||
-		slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return above(v.Path) })
-}
-
-// isDatabase reports whether a link names a database of RDS.
-func (o *origin) isDatabase(link string) bool {
-	name, _ := links.Read(link)
-	kind, _ := managed.KindOf(o.release.Managed[api.ResourceName(name)]["type"], "")
-	return kind.Service == managed.RDS
 }
 
 // withShares puts the addresses of file systems that AWS holds for the app into the directories of a service, where

@@ -135,7 +135,7 @@ func TestOnlyImportsGetThePasswordOfTheManifest(t *testing.T) {
 			}
 		}
 		a, _ := s.View().App("shop")
-		got, err := openRelease(s.View(), a, &release, &spec, importing{})
+		got, err := openRelease(s.View(), a, &release, &spec, false, importing{})
 		if env := got.Services["web"].Env; err != nil || !strings.Contains(env["DATABASE_URL"], want) {
 			t.Errorf("with %s, the service gets %q, %v", id, env, err)
 		}

@@ -26,7 +26,7 @@ func fillPlaceholders(
 		return filled, fmt.Errorf("secrets of release %s: %w", p.Release, err)
 	}
 	whole := links.FillPlaceholders(string(text), func(resource, part, given string) string {
-		address, failed := presentURL(v, app, p, api.ResourceName(resource), given, open)
+		address, failed := presentURL(v, app, p, api.ResourceName(resource), part, given, open)
 		quoted, _ := json.Marshal(links.Split(address)[part]) // each string has one
 		if err == nil {
 			err = failed
@@ -36,13 +36,16 @@ func fillPlaceholders(
 	return filled, errors.Join(err, json.Unmarshal([]byte(whole), &filled))
 }
 
-// presentURL returns the URL of a resource as a process gets it now. given is the one in its release.
+// presentURL returns the URL with a part of a resource as a process gets it now. given is the one in its release.
 func presentURL(
-	v *state.View, app *api.App, p *api.Process, resource api.ResourceName, given string, open secrets,
+	v *state.View, app *api.App, p *api.Process, resource api.ResourceName, part, given string, open secrets,
 ) (string, error) {
 	if held, asked := v.Managed(app, p.Release, resource); asked && held.Usable() {
 		password, err := open.Managed(held)
 		kind, _ := managed.KindOf(held.Type, "")
+		if part != "URL" {
+			return kind.Parts(held.Address, password), err
+		}
 		return kind.URL(held.Address, password), err
 	}
 	if managed.IsReference(given) {

@@ -1,11 +1,14 @@
 package dispatch
 
 import (
+	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/manifest"
 )
 
@@ -24,7 +27,7 @@ func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]
 				text = strings.ReplaceAll(text, real, password)
 			}
 		}
-		return api.ReplaceResourceHosts(text, p.App, func(k api.ServiceKey) string {
+		return api.ReplaceResourceHosts(withPlainBuckets(text, p.App), p.App, func(k api.ServiceKey) string {
 			if k.App != p.App {
 				return ""
 			}
@@ -55,6 +58,18 @@ func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]
 		a.Spec.Grace = verifyGrace
 	}
 	return nil
+}
+
+// bucketName matches the name of a bucket in the rack, but not as a part of a longer name.
+var bucketName = pattern.New(`(^|[^\w.-])` + regexp.QuoteMeta(api.BucketName) + `($|[^\w.-])`)
+
+// withPlainBuckets replaces the public addresses of the buckets of an app by those of their servers, and their names.
+func withPlainBuckets(text string, app api.AppName) string {
+	if strings.Contains(text, "https://resource-") {
+		public := regexp.MustCompile(`https://(resource-[a-z0-9-]+)\.` + string(app) + `\.[a-z0-9.-]+(:\d+)?`)
+		text = public.ReplaceAllString(text, fmt.Sprint("http://$1:", manifest.BucketPort))
+	}
+	return bucketName.ReplaceAllString(text, "${1}"+api.PlainBucketName+"${2}")
 }
 
 // mapValues returns a copy of a map in which change has replaced each value.

@@ -55,7 +55,7 @@ func (r *rehearsal) source(ctx context.Context, spec *api.ServiceSpec) (*api.Pro
 	ctx, cancel := context.WithTimeout(ctx, sourceMax)
 	defer cancel()
 	k := api.ServiceKey{App: r.deployment.App, Service: spec.Name}
-	if len(spec.Volumes) == 0 {
+	if len(spec.Volumes) == 0 || spec.Database() == "" { // the copy of a bucket is empty
 		return nil, nil
 	}
 	v, err := term.Await(ctx, r.Store, func(v *state.View) bool {

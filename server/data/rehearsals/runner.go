@@ -170,6 +170,7 @@ func (r *rehearsal) open(v *state.View, id api.ReleaseID) (o *opened, err error)
 	if o.secrets, err = r.Secrets.Release(release); err != nil {
 		return nil, err
 	}
+	o.secrets = o.secrets.WithoutMail()
 	if cloud, ok := v.Cloud(); ok {
 		o.values, err = r.Secrets.Values(cloud.ValuesOf(app.Name, app.Created))
 	}

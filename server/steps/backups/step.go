@@ -55,7 +55,7 @@ func databases(v *state.View, a *api.App) iter.Seq[*api.ServiceSpec] {
 			return
 		}
 		for i := range r.Services {
-			if spec := &r.Services[i]; spec.Resource != "" && len(spec.Volumes) > 0 && spec.Backups >= 0 && !yield(spec) {
+			if spec := &r.Services[i]; spec.Database() != "" && len(spec.Volumes) > 0 && spec.Backups >= 0 && !yield(spec) {
 				return
 			}
 		}

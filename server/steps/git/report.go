@@ -52,7 +52,7 @@ func URLs(v *state.View, k *state.Pull) (urls []string) {
 	}
 	if r, ok := v.Release(a.Release); ok {
 		for i := range r.Services {
-			if s := &r.Services[i]; s.Routed() && s.Scale.Max > 0 {
+			if s := &r.Services[i]; s.Routed() && s.Resource == "" && s.Scale.Max > 0 {
 				urls = append(urls, v.Rack().URL(fmt.Sprintf("%s.%s.%s", s.Name, a.Name, v.Rack().Domain)))
 			}
 		}

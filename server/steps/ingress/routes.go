@@ -47,7 +47,14 @@ func routeOf(v *state.View, a *api.App, s *api.Service) (api.Route, *api.Service
 			cmp.Or(s.Certificate, spec.Certificate)
 		r.Hosts = []string{fmt.Sprintf("%s.%s.%s", s.Key.Service, a.Name, v.Rack().Domain)}
 		r.Redirects, r.HTTP, r.Paths = slices.Clone(spec.Redirects), spec.HTTP, slices.Clone(spec.Paths)
-		r.Redirects = append(r.Redirects, v.Rack().Redirects(string(s.Key.Service)+"."+string(a.Name))...)
+		r.Bucket = spec.Resource == api.TypeBucket
+		for _, former := range v.Rack().Redirects(string(s.Key.Service) + "." + string(a.Name)) {
+			if r.Bucket { // its clients sign the host that they know
+				r.Hosts = append(r.Hosts, former.From)
+			} else {
+				r.Redirects = append(r.Redirects, former)
+			}
+		}
 		verify(v, s, &r)
 		r.Wakes = spec.Scale.Idle > 0 && !spec.Scale.Stopped && (s.Override == nil || s.Override.Count == nil)
 		r.CountRequests = r.Wakes || spec.Scale.Targets != nil && spec.Scale.Targets.Requests > 0

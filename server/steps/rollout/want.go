@@ -207,7 +207,7 @@ func (p *pass) resourcesReady(spec *api.ServiceSpec, release api.ReleaseID) bool
 		name, _, _ := strings.Cut(link, ":")
 		resource := api.ServiceKey{App: p.app.Name, Service: api.ResourceName(name).Service()}
 		its, runs := p.v.Spec(release, resource.Service)
-		if !runs {
+		if !runs || its.Resource == api.TypeMailbox && its.Scale.Max == 0 {
 			continue // the rack does not run it
 		}
 		if !spec.Once && steps.Wanted(p.v, p.app.Name, its).Count == 0 && steps.Wanted(p.v, p.app.Name, spec).Count == 0 {
