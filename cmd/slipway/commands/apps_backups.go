@@ -106,13 +106,14 @@ func (s CLI) noteLeftOut(ctx context.Context, rack *client.Client, app api.AppNa
 	var names []string
 	resources, _ := rack.Resources(ctx, app) // the command has done its work
 	for _, r := range resources {
-		if !has(r.Name.Service()) && r.Type != "memcached" && r.Type != "syslog" {
+		if !has(r.Name.Service()) && r.Type != "memcached" && r.Type != "syslog" && r.Type != api.TypeMailbox &&
+			!(r.Place == api.PlaceRack && r.Service == "") { // a file system in the rack is among the volumes
 			names = append(names, fmt.Sprintf("%s (%s)", r.Name, r.Type))
 		}
 	}
 	records, _ := rack.VolumeRecords(ctx, app)
 	for _, r := range records {
-		if r.Resource == "" && len(r.Current.Used) > 0 && !has(r.Service) {
+		if !r.Serves() && len(r.Current.Used) > 0 && !has(r.Service) {
 			names = append(names, "volumes of "+string(r.Service))
 		}
 	}

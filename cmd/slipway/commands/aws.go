@@ -18,7 +18,7 @@ func (s CLI) awsCommand() *cobra.Command {
 		Long: "Show the account at AWS, and everything that it holds for apps. With an account, a resource of the\n" +
 			"type rds-postgres, elasticache-redis, efs, s3 or sqs in the manifest of an app is created there,\n" +
 			"variables can have their values there, pools can get machines from an Auto Scaling group, and load\n" +
-			"balancers follow the nodes. Without one, apps get nothing from AWS.",
+			"balancers follow the nodes. Without one, the rack runs databases, caches and buckets itself.",
 		Example: "  slipway aws\n  slipway aws set --region eu-west-1 --access-key AK < secret",
 	})
 	c.AddCommand(s.setAWSCommand(), s.NewCommand(shell.Command{
@@ -58,17 +58,21 @@ func (s CLI) setAWSCommand() *cobra.Command {
 			"and region. To remove them, write none.",
 		Example: "  slipway aws set --region eu-west-1 --access-key AK < secret\n" +
 			"  slipway aws set --region eu-west-1 --subnets subnet-0a1b2c3d,subnet-4e5f6a7b --security-groups sg-0a1b2c3d",
-		Run: func(ctx context.Context, _ []string) error { return s.setAWS(ctx, at) },
 	})
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		return s.setAWS(cmd.Context(), at, cmd.Flags().Changed("default"))
+	}
 	c.Flags().StringVar(&at.Region, "region", "", "region such as eu-west-1")
 	c.Flags().StringVar(&at.Endpoint, "endpoint", "", "URL of a service with the same API (default: AWS)")
 	c.Flags().StringSliceVar(&at.Subnets, "subnets", nil, "subnets for databases and caches, or none")
 	c.Flags().StringSliceVar(&at.SecurityGroups, "security-groups", nil, "their security groups, or none")
+	c.Flags().BoolVar(&at.Default, "default", false, "put new resources of plain types, such as postgres, at AWS too")
 	c.Flags().StringVar(&at.AccessKey, "access-key", "", "ID of the access key")
 	return c
 }
 
-func (s CLI) setAWS(ctx context.Context, at managed.Account) error {
+// setAWS sets the account. Its default stays as it is, unless chosen is set.
+func (s CLI) setAWS(ctx context.Context, at managed.Account, chosen bool) error {
 	if at.Region == "" {
 		return shell.Usage("name the region with --region, such as --region eu-west-1")
 	}
@@ -96,7 +100,13 @@ func (s CLI) setAWS(ctx context.Context, at managed.Account) error {
 	if err != nil {
 		return err
 	}
-	var now managed.Overview
+	now, err := rack.AWS(ctx)
+	if err != nil && api.CodeOf(err) != api.CodeNotFound {
+		return err
+	}
+	if !chosen {
+		at.Default = now.Default
+	}
 	if err := s.Step("Trying the keys in "+at.Region, func() (string, error) {
 		now, err = rack.SetAWS(ctx, at, secret)
 		return "", err
@@ -129,6 +139,7 @@ func (s CLI) showAWS(ctx context.Context, _ []string) error {
 	return s.Print(at, func() error {
 		if err := s.PrintFields("Region", at.Region, "Account", at.Number, "Endpoint", at.Endpoint, "Access key",
 			at.AccessKey, "Subnets", fmt.Sprint(len(at.Subnets)), "Security groups", fmt.Sprint(len(at.SecurityGroups)),
+			"Default", map[bool]string{true: "new databases and caches are at AWS"}[at.Default],
 			"Changed", s.Ago(at.Changed)); err != nil {
 			return err
 		}

@@ -77,10 +77,18 @@ func (s CLI) listResources(ctx context.Context) error {
 	return s.Print(resources, func() error {
 		var rows [][]string
 		for _, r := range resources {
-			rows = append(rows, []string{string(r.Name), r.Type, r.Status, r.Node, shell.OneLine(r.Waiting)})
+			rows = append(rows, []string{string(r.Name), r.Type, r.Status, nodeOf(&r), shell.OneLine(r.Waiting)})
 		}
 		return s.Table([]string{"RESOURCE", "TYPE", "STATUS", "NODE", "WAITS FOR"}, rows)
 	})
+}
+
+// nodeOf returns where a resource runs.
+func nodeOf(r *api.ResourceInfo) string {
+	if r.Place == api.PlaceAWS {
+		return "at AWS"
+	}
+	return r.Node
 }
 
 // withResource returns the Run function of a command for one resource.
@@ -110,8 +118,8 @@ func (s CLI) describeResource(
 		return err
 	}
 	return s.Print(r, func() error {
-		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "Status", r.Status, "Waits for",
-			r.Waiting, "Image", r.Image,
+		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "In the manifest", r.Written,
+			"Place", string(r.Place), "Status", r.Status, "Waits for", r.Waiting, "Image", r.Image,
 			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL,
 			"Password", s.passwordLine(r.Password), "Killed", r.Killed, "Backup", s.backupLine(r.Backup)},
 			slices.Concat(s.archiveLines(r.Archive), copiesLines(r), usageLines(r.Usage))...)...)
@@ -161,7 +169,8 @@ func (s CLI) exportResourceCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "export RESOURCE", Short: "Export a database to a file", Args: shell.Between(1, 1),
 		Long: "Write a dump of a database to a file or to standard output: SQL for postgres, mysql and mariadb, an\n" +
-			"RDB file for redis and valkey. No incomplete file is left behind.",
+			"RDB file for redis and valkey, an archive of mongodump for mongodb, an mbox for a mailbox. No\n" +
+			"incomplete file is left behind.",
 		Example: "  slipway resources export database -f shop.sql\n  slipway resources export database > shop.sql",
 	})
 	c.Flags().StringVarP(&file, "file", "f", "", "file to write (default: standard output)")
@@ -193,7 +202,9 @@ func (s CLI) importResourceCommand() *cobra.Command {
 			"`pg_dump -Fc`. The import starts when the whole dump has arrived; a dump without its end is refused.\n" +
 			"If the import fails, the database keeps the data it had before.\n\n" +
 			"Redis and valkey take an RDB file, compressed or not. Its keys replace those with the same names, and\n" +
-			"other keys stay. A file that is damaged, too new or too large for the memory changes nothing.",
+			"other keys stay. A file that is damaged, too new or too large for the memory changes nothing.\n\n" +
+			"MongoDB takes the output of `mongodump --archive` for one database. Its collections replace those with\n" +
+			"the same names.",
 		Example: "  slipway resources import database -f shop.sql\n  slipway resources import database < shop.sql.gz",
 	})
 	c.Flags().StringVarP(&file, "file", "f", "", "file to read (default: standard input)")

@@ -49,7 +49,7 @@ func (s CLI) testCommand() *cobra.Command {
 	f.add(c.Flags())
 	c.Flags().StringVar(&release, "release", "", "test this release instead of building one")
 	c.Flags().VarP(&how.timeout, "timeout", "t", "how long each test may take; a plain number means seconds")
-	c.Flags().BoolVar(&how.live, "live", false, "use the databases of the app")
+	c.Flags().BoolVar(&how.live, "live", false, "use the databases of the app; mail still goes to a mailbox")
 	return c
 }
 
@@ -79,8 +79,7 @@ func (s CLI) test(ctx context.Context, rack *client.Client, app api.AppName, rel
 	if err != nil {
 		return err
 	}
-	atAWS := slices.ContainsFunc(resources, func(r api.ResourceInfo) bool { return r.AWS != "" })
-	o := manifest.Options{Env: env, SkipRequired: true, AllowPrivileged: true, AWS: atAWS}
+	o := optionsFor(resources, env)
 	m, err := manifest.Load(r.Manifest, o)
 	if err != nil {
 		return fmt.Errorf("manifest of release %s: %w", r.ID, err)
@@ -93,27 +92,30 @@ func (s CLI) test(ctx context.Context, rack *client.Client, app api.AppName, rel
 		return api.Errorf(api.CodeConflict, "the tests would reach the real data, because %s; test a clone instead: "+
 			"slipway apps clone %s --name NEW; slipway test --live -a NEW", why, app)
 	}
-	if !f.live {
-		t := &testResources{Shell: s.Shell, rack: rack, app: app, release: release}
+	if !f.live || manifest.Mailboxes(r.Manifest, env) != nil {
+		t := &testResources{Shell: s.Shell, rack: rack, app: app, release: release, live: f.live}
 		defer t.attached.Wait()
 		lasting, end := context.WithCancel(ctx)
 		defer end()
-		o.Passwords = randomPasswords(m)
-		if m, err = manifest.Load(r.Manifest, o); err != nil {
-			return err
-		}
-		urls, err := t.start(lasting, m)
+		secret := o // m has no passwords, so that those of the tests are among what differs
+		secret.Passwords = randomPasswords(m)
+		planned, err := manifest.Load(r.Manifest, secret)
 		if err != nil {
 			return err
 		}
-		o.Env = maps.Clone(env)
+		urls, err := t.start(lasting, planned)
+		if err != nil {
+			return err
+		}
+		o.Env = map[string]string{}
+		maps.Copy(o.Env, env)
 		maps.Copy(o.Env, urls)
 		if own, err = manifest.Load(r.Manifest, o); err != nil {
 			return err
 		}
 	}
 	doc := tested{Release: r.ID}
-	if doc.Services, err = s.testServices(ctx, rack, app, release, m, own, time.Duration(f.timeout)); err != nil {
+	if doc.Services, err = s.testServices(ctx, rack, app, release, m, own, f); err != nil {
 		return err
 	}
 	if s.Quiet {
@@ -122,19 +124,30 @@ func (s CLI) test(ctx context.Context, rack *client.Client, app api.AppName, rel
 	return s.Print(doc, func() error { return s.Println(fmt.Sprintf("Release %s passed", r.ID)) })
 }
 
+// optionsFor returns the options with which the manifest of an app gives its resources where they are.
+func optionsFor(resources []api.ResourceInfo, env map[string]string) manifest.Options {
+	o := manifest.Options{Env: env, SkipRequired: true, AllowPrivileged: true, Places: map[api.ResourceName]api.Place{}}
+	for _, r := range resources {
+		if r.Status != "detached" {
+			o.AWS, o.Places[r.Name] = o.AWS || r.AWS != "", r.Place
+		}
+	}
+	return o
+}
+
 // testServices runs the tests of the services. own is the manifest m with the URLs of the test resources, and each
 // test gets the variables that differ. If these exist, the hooks that run before a deployment run first, to prepare
 // the new databases.
 func (s CLI) testServices(
 	ctx context.Context, rack *client.Client, app api.AppName, release string, m,
-	own *manifest.Manifest, timeout time.Duration,
+	own *manifest.Manifest, f testFlags,
 ) (passed []api.ServiceName, err error) {
 	var steps, prepared []testStep
 	for i := range own.Services {
 		service := &own.Services[i]
-		run := client.Run{Service: service.Spec.Name, Release: release, Timeout: timeout,
+		run := client.Run{Service: service.Spec.Name, Release: release, Timeout: time.Duration(f.timeout),
 			Env: changed(m.Services[i].Env, service.Env)}
-		if hook := service.Hooks[api.HookBefore]; len(hook) > 0 && len(run.Env) > 0 {
+		if hook := service.Hooks[api.HookBefore]; len(hook) > 0 && len(run.Env) > 0 && !f.live {
 			before := run
 			before.Command = hook
 			prepared = append(prepared, testStep{before, string(api.HookBefore), string(api.HookBefore)})

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +26,7 @@ type testResources struct {
 	rack     *client.Client
 	app      api.AppName
 	release  string
+	live     bool // only mailboxes are started
 	attached sync.WaitGroup
 }
 
@@ -41,7 +40,7 @@ func (t *testResources) start(ctx context.Context, m *manifest.Manifest) (map[st
 	for i := range m.Resources {
 		r := &m.Resources[i]
 		switch {
-		case !usedByTests(m, r.Name):
+		case r.Type != api.TypeMailbox && (t.live || !usedByTests(m, r.Name)):
 		case r.Service == nil:
 			fmt.Fprintf(t.Err, "WARNING: the tests use the same resource %s as the app, because the rack does not run it\n",
 				r.Name)
@@ -65,14 +64,13 @@ func usedByTests(m *manifest.Manifest, name api.ResourceName) bool {
 
 // startOne starts a resource, waits until it accepts connections and returns its URL.
 func (t *testResources) startOne(ctx context.Context, r *manifest.Resource) (string, error) {
-	at, err := url.Parse(r.URL)
-	if err != nil {
-		return "", err
-	}
 	env := map[string]string{"SLIPWAY_TEST": "true"} // never empty, so that p.Variables is set
 	maps.Copy(env, r.Service.Env)
+	if r.Type == api.TypeBucket {
+		env[manifest.BucketNameVariable] = api.PlainBucketName
+	}
 	var p api.ProcessInfo
-	err = t.Step("Starting "+string(r.Name)+" for the tests", func() (string, error) {
+	err := t.Step("Starting "+string(r.Name)+" for the tests", func() (_ string, err error) {
 		p, err = t.rack.Run(ctx, t.app, client.Run{
 			Service: r.Service.Spec.Name, Release: t.release, Command: r.Service.Command, Env: env, Timeout: testResourceMax,
 		})
@@ -87,13 +85,12 @@ func (t *testResources) startOne(ctx context.Context, r *manifest.Resource) (str
 		if p, err = t.awaitRunning(ctx, p); err != nil {
 			return "", err
 		}
-		return string(p.ID), t.awaitReady(ctx, p.ID, r.Type)
+		return string(p.ID), t.awaitReady(ctx, p.ID, r.Kind())
 	})
 	if err != nil {
 		return "", err
 	}
-	at.Host = net.JoinHostPort(p.Addr, at.Port())
-	return at.String(), nil
+	return r.URLAt(p.Addr)
 }
 
 // stayAttached stays attached to a process until ctx ends, and then stops it.

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Many sources ask their database for TLS, as hosted ones want that. Those of a rack have none.
+// Many sources ask their database for TLS, as hosted ones want that. In a rack only Postgres has it, with a
+// certificate of the rack's CA.
 
 // tlsOption matches the option for it. The groups are its name, and the start of its value.
 const tlsOption = `(\bssl["']?\]? *(?::|=>?) *)` +
@@ -42,7 +43,7 @@ func (n *node) patchTLS() {
 		if len(steps) > 0 {
 			n.patch += strings.Join(steps, "")
 			n.plain = append(n.plain, name)
-			n.set("PGSSLMODE", "disable", name+" asks for TLS, which the databases in a rack do not have")
+			n.set("PGSSLMODE", "disable", name+" asks for TLS, and may not trust the CA of the rack")
 			n.check("%s does without TLS to PostgreSQL in the image: for a database outside the rack, remove PGSSLMODE "+
 				"from slipway.yml", name)
 		}
@@ -57,15 +58,20 @@ func (l *detector) checkTLS() {
 		if slices.Contains(l.plain, name) {
 			asks = matches("sslmode=require[^`]", text)
 		}
-		if asks && !l.ownSettings && !strings.HasPrefix(name, "config/deploy") {
-			l.lacks = cmp.Or(l.lacks, "a way to reach a database that has no TLS")
-			l.check("%s asks the database for TLS, which those in a rack do not have: remove that", name)
-			break
+		if !asks || l.ownSettings || strings.HasPrefix(name, "config/deploy") {
+			continue
 		}
+		if l.databaseIs("postgres") {
+			l.check("%s asks the database for TLS: if it verifies the certificate, give it the file in RACK_CA_FILE", name)
+		} else {
+			l.lacks = cmp.Or(l.lacks, "a way to reach a database that has no TLS")
+			l.check("%s asks the database for TLS, which it does not have in a rack: remove that", name)
+		}
+		break
 	}
 	for _, name := range l.settingsFiles() {
 		if l.atStart != "" && matches(`(?i)ssl\w*"? *[:=] *"?(?:true|require)`, l.code(name)) {
-			l.check("%s asks for TLS, which the databases in a rack do not have: remove that", name)
+			l.check("%s asks for TLS, which in a rack only Postgres has: remove that for others", name)
 		}
 	}
 }

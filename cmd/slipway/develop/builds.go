@@ -2,10 +2,13 @@ package develop
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pb"
 	"slipway/api/tree"
 	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
@@ -49,9 +52,21 @@ func (s *session) readFiles(ctx context.Context) (*plan, error) {
 	if m.Compose != nil {
 		env = m.Compose.Env // the build sets them
 	}
-	if m.Text, err = s.edit(m.Text, env); err != nil {
+	own, err := s.variables(m)
+	if err != nil {
 		return nil, err
 	}
+	all := map[string]string{}
+	maps.Copy(all, env)
+	maps.Copy(all, own)
+	text, notes, err := s.edit(m.Text, all)
+	if err != nil {
+		return nil, err
+	}
+	for _, note := range notes {
+		s.sayOnce(note)
+	}
+	m.Text = text
 	sources, err := source.OpenFiles(".", m)
 	if err != nil {
 		return nil, err
@@ -67,17 +82,31 @@ func (s *session) readFiles(ctx context.Context) (*plan, error) {
 	for _, f := range s.followers {
 		f.pending = mergeChanges(append(f.pending, changes...))
 	}
-	return readPlan(m, sources, env)
+	p, err := readPlan(m, sources, all)
+	if err == nil {
+		p.own = own
+	}
+	return p, err
 }
 
-// edit changes the manifest for this session. env is the environment of the app.
-func (s *session) edit(text string, env map[string]string) (string, error) {
+// edit changes the manifest for this session, and says what the developer should know of that. env is the environment
+// that the app has in it.
+func (s *session) edit(text string, env map[string]string) (out string, notes []string, err error) {
 	text, missing := withoutMissing(text, env)
-	if about := "no value for " + strings.Join(missing, ", "); len(missing) > 0 && !s.told[about] {
-		s.screen.print("start", about)
-		s.told[about] = true
+	if len(missing) > 0 {
+		notes = append(notes, "no value for "+strings.Join(missing, ", "))
 	}
-	return forDeveloper(text, s.flags.services)
+	if text, err = forDeveloper(text, s.flags.services); err != nil {
+		return "", nil, err
+	}
+	text, hookless, err := withRemotes(text, s.remotes)
+	for _, r := range s.remotes {
+		notes = append(notes, fmt.Sprintf("%s is %s of %s: what you change there is real", r.name, r.other.Name, r.app))
+	}
+	if len(hookless) > 0 {
+		notes = append(notes, "the hooks of "+strings.Join(hookless, ", ")+" do not run, so that they migrate nothing there")
+	}
+	return text, notes, err
 }
 
 // newBuild begins a build of the files as they are now.
@@ -89,10 +118,6 @@ func (s *session) newBuild(ctx context.Context) error {
 	}
 	for _, f := range s.followers {
 		f.held, f.pending = mergeChanges(append(f.held, f.pending...)), nil
-	}
-	if about := plan.dotenvLeftOut(s.files.Dir()); about != "" && !s.told[about] {
-		s.screen.print("start", about)
-		s.told[about] = true
 	}
 	b := &build{plan: plan}
 	s.builds, s.building = append(s.builds, b), true
@@ -112,11 +137,15 @@ func (s *session) buildAndPromote(ctx context.Context, b *build, noCache bool) e
 	out.ended = func() bool { return ctx.Err() != nil } // deploy would say that the deployment goes on
 	own.Out, own.Err, own.JSON = out, out, false
 	d := commands.New(&own)
-	f := commands.Development(s.flags.manifest, s.present.args, noCache)
+	args := s.present.args
+	if len(b.plan.own) > 0 {
+		args = append(slices.Clip(args), api.SessionArgument+"="+string(pb.Marshal(b.plan.own)))
+	}
+	f := commands.Development(s.flags.manifest, args, noCache)
 	f.Compose = s.flags.compose
 	f.Edit = func(text string) (string, error) {
-		text, _ = withoutMissing(text, b.plan.env)
-		return forDeveloper(text, s.flags.services)
+		text, _, err := s.edit(text, b.plan.env)
+		return text, err
 	}
 	made, err := d.Build(ctx, s.rack, s.app, ".", f)
 	if err != nil {

@@ -30,6 +30,7 @@ type image struct {
 
 // plan is what the manifest and the Dockerfiles say.
 type plan struct {
+	own      map[string]string // the variables that only this session has
 	manifest *manifest.Manifest
 	file     string // name of the manifest
 	images   []*image

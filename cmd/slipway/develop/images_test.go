@@ -47,15 +47,6 @@ services:
 	if err != nil {
 		t.Fatal(err)
 	}
-	if about := p.dotenvLeftOut(dir); about != "" {
-		t.Errorf("without a .env: %s", about)
-	}
-	if err := os.WriteFile(filepath.Join(dir, ".env"), []byte("A=b\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if about := p.dotenvLeftOut(dir); !strings.Contains(about, "slipway env set < .env") {
-		t.Errorf("about a .env that no image has: %q", about)
-	}
 	for name, want := range map[string]string{
 		"front/page.html": "web:/web/page.html", "front/README.md": "", "back/main.go": "api:/api/main.go", "README": "",
 		"front/Dockerfile": "build", "front/.dockerignore": "build", "back/go.mod": "build", "back/api.Dockerfile": "build",

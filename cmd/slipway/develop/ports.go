@@ -56,6 +56,9 @@ func (s *session) ports(ctx context.Context) (ports []port, err error) {
 	newest := s.builds[len(s.builds)-1].plan.manifest
 	for i := range newest.Services {
 		spec := &newest.Services[i].Spec
+		if spec.Image == api.BoxImage { // a relay
+			continue
+		}
 		if spec.Port.Number != 0 {
 			ports = append(ports, port{spec.Name, string(spec.Name), spec.Port.Number})
 		}
@@ -67,7 +70,7 @@ func (s *session) ports(ctx context.Context) (ports []port, err error) {
 	}
 	resources, err := s.rack.Resources(ctx, s.app)
 	for _, r := range resources {
-		if service := cmp.Or(r.Service, r.Client); service != "" && r.Port != 0 {
+		if service := cmp.Or(r.Service, r.Client); service != "" && r.Port != 0 && r.Type != api.TypeBucket {
 			ports = append(ports, port{service, string(r.Name), r.Port})
 		}
 	}

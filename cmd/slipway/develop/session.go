@@ -27,6 +27,7 @@ type session struct {
 	app     api.AppName
 	present *presence
 	flags   startFlags
+	remotes []*remoteResource
 	screen  *screen
 
 	files     *localFiles
@@ -82,6 +83,9 @@ func (s *session) run(ctx context.Context) error {
 	}
 	batches, processes := make(chan batch), make(chan struct{}, 1)
 	s.tasks.Go(func() { s.logs(ctx) })
+	for _, r := range s.remotes {
+		s.tasks.Go(func() { r.carry(ctx, s.rack, s.app) })
+	}
 	s.tasks.Go(func() { s.watchProcesses(ctx, processes) })
 	if !s.flags.noSync {
 		s.tasks.Go(func() { s.files.batches(ctx, batches) })
@@ -173,11 +177,17 @@ func (s *session) handle(ctx context.Context, changes []fileChange, err error) {
 
 // tell prints a problem once.
 func (s *session) tell(err error) {
-	if err == nil || s.told[err.Error()] {
-		return
+	if err != nil {
+		s.sayOnce(err.Error())
 	}
-	s.told[err.Error()] = true
-	s.screen.print("start", shell.OneLine(err.Error()))
+}
+
+// sayOnce prints a line, unless it has done so before.
+func (s *session) sayOnce(line string) {
+	if !s.told[line] {
+		s.told[line] = true
+		s.screen.print("start", shell.OneLine(line))
+	}
 }
 
 // nextScan returns when to compare everything; 0 for not before the next event.

@@ -25,6 +25,7 @@ type startFlags struct {
 	noBuild, noSync bool
 	noCache, yes    bool
 	shift           int
+	remotes         []string
 	services        []api.ServiceName
 }
 
@@ -36,8 +37,11 @@ func (s CLI) startCommand() *cobra.Command {
 			"a Dockerfile is built if there is one. The ports of the services are forwarded to this machine, their\n" +
 			"logs are shown, and files that you change are copied into the running processes. If you change what\n" +
 			"the image is built from, such as a list of packages, it is built again.\n" +
+			"Variables that the manifest declares come from your shell and from .env, for this session only.\n" +
 			"Press Ctrl-C to stop. Then the app is deleted, or returns to the release that it had before.",
-		Example: "  slipway start\n  slipway start web worker --shift 1000", Args: shell.Between(0, -1), Names: shell.ServiceNames,
+		Example: "  slipway start\n  slipway start web worker --shift 1000\n" +
+			"  slipway start --remote database=staging/database",
+		Args: shell.Between(0, -1), Names: shell.ServiceNames,
 		Run: func(ctx context.Context, args []string) error {
 			for _, name := range args {
 				f.services = append(f.services, api.ServiceName(name))
@@ -51,6 +55,8 @@ func (s CLI) startCommand() *cobra.Command {
 	c.Flags().BoolVar(&f.noCache, "no-cache", false, "do not use cached build steps for the first build")
 	c.Flags().BoolVar(&f.noSync, "no-sync", false, "do not copy files that change")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask before the code of a running app is replaced")
+	c.Flags().StringArrayVar(&f.remotes, "remote", nil,
+		"use a resource of another app instead, as RESOURCE=APP/RESOURCE or RESOURCE=RACK/APP/RESOURCE")
 	c.Flags().IntVarP(&f.shift, "shift", "s", 0, "add this to the local port numbers")
 	return c
 }
@@ -62,6 +68,9 @@ func (s CLI) start(ctx context.Context, f startFlags) error {
 	if f.shift < 0 {
 		return shell.Usage("--shift must be 0 or more, got %d", f.shift)
 	}
+	if f.noBuild && len(f.remotes) > 0 {
+		return shell.Usage("--remote needs a release of its own; leave out --no-build")
+	}
 	if conf, err := s.LoadConfig(); err == nil && len(conf.Racks) == 0 && s.Env["SLIPWAY_ADDR"] == "" {
 		return shell.Usage("there is no rack yet; to start one on this machine, run this in the source of Slipway: make up")
 	}
@@ -72,11 +81,21 @@ func (s CLI) start(ctx context.Context, f startFlags) error {
 	if err != nil {
 		return err
 	}
+	var remotes []*remoteResource
+	for _, flag := range f.remotes {
+		r, done, err := s.findRemote(ctx, flag, app)
+		if err != nil {
+			return err
+		}
+		defer done()
+		remotes = append(remotes, r)
+	}
 	l, err := s.enter(ctx, rack, app, f.yes)
 	if err != nil {
 		return err
 	}
 	v := newSession(s.Shell, rack, l, f)
+	v.remotes = remotes
 	err = v.run(ctx)
 	if ctx.Err() != nil {
 		err = nil // Ctrl-C is how it ends

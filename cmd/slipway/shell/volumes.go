@@ -20,7 +20,9 @@ func (s *Shell) NoteVolumes(ctx context.Context, rack *client.Client, app api.Ap
 	for _, r := range records {
 		for _, name := range r.Current.Used {
 			name, _, _ = strings.Cut(name, "@")
-			if r.Resource == "" {
+			if r.Bucket {
+				names = append(names, "the bucket "+r.Name())
+			} else if r.Resource == "" {
 				names = append(names, OneLine(name)+" of "+string(r.Service))
 			}
 		}
