@@ -8,7 +8,8 @@ COPY go.mod go.sum ./
 # without debug information, because this is faster.
 FROM source AS development
 ENV GOFLAGS="-gcflags=all=-dwarf=false -ldflags=-s"
-RUN go build github.com/gomodule/redigo/redis github.com/jackc/pgx/v5/pgxpool net/http
+RUN go build github.com/gomodule/redigo/redis github.com/jackc/pgx/v5/pgxpool \
+  github.com/aws/aws-sdk-go-v2/aws/signer/v4 net/http net/smtp
 COPY develop.go .
 RUN go build -o /bin/shop develop.go
 COPY . .
@@ -18,4 +19,5 @@ COPY . .
 RUN --mount=type=cache,target=/root/.cache --mount=type=cache,target=/go/pkg go build -o /out/shop .
 FROM scratch
 COPY page.html /
+COPY --from=build /etc/ssl/certs/ /etc/ssl/certs/
 COPY --from=build /out/shop /bin/shop

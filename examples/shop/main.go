@@ -28,10 +28,10 @@ func main() {
 		log.Fatal(err)
 	}
 	commands := map[string]func(context.Context) error{"web": s.web, "worker": s.worker,
-		"migrate": s.migrate, "report": s.report}
-	run := commands[os.Args[len(os.Args)-1]]
+		"migrate": s.migrate, "report": s.report, "picture": storePicture}
+	run := commands[os.Args[min(1, len(os.Args)-1)]]
 	if run == nil {
-		log.Fatal("usage: shop web|worker|migrate|report")
+		log.Fatal("usage: shop web|worker|migrate|report|picture")
 	}
 	if err := run(ctx); err != nil && ctx.Err() == nil {
 		log.Fatal(err)
@@ -74,6 +74,7 @@ func (s *shop) web(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET /{$}", s.visit)
+	mux.HandleFunc("GET /pictures/{item}", showPicture)
 	mux.HandleFunc("POST /orders", s.order)
 	server := &http.Server{Addr: ":" + os.Getenv("PORT"), Handler: mux}
 	go func() {
@@ -116,7 +117,7 @@ func (s *shop) order(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "order %d\n", id)
 }
 
-// worker sends the orders, and writes a receipt for each to its volume.
+// worker sends the orders, writes a receipt for each to its volume, and tells the owner.
 func (s *shop) worker(ctx context.Context) error {
 	for {
 		next, err := redis.Strings(s.redis(ctx, "BRPOP", "orders", 5)) // waits up to 5 s
@@ -133,6 +134,9 @@ func (s *shop) worker(ctx context.Context) error {
 		}
 		if err != nil {
 			return err
+		}
+		if err := tellOwner(next[1], item); err != nil {
+			log.Printf("no mail for order %s: %v", next[1], err)
 		}
 		log.Printf("sent order %s: %s", next[1], item)
 	}
