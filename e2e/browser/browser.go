@@ -82,7 +82,7 @@ func isolated(t *testing.T, servers []string) chromedp.ExecAllocatorOption {
 			servers[i] = "127.0.0.1:" + port
 		}
 	}
-	network, err := hosts.Isolate(servers...)
+	network, err := hosts.Isolate(slices.Compact(servers)...)
 	if err != nil {
 		t.Fatal(err)
 	}

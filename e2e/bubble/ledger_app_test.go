@@ -17,6 +17,8 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/raftstore/state"
+	"slipway/runtime"
+	"slipway/runtime/fake"
 )
 
 // ledgerApp is the usual app on three nodes, with a ledger. Its tests run one round after the other: a round begins some
@@ -68,26 +70,38 @@ func withLedger(t *testing.T, copies int, test func(s *ledgerApp)) {
 	})
 }
 
-// deployShop deploys images that the registry really has, so that the app can be cloned.
 func (s *ledgerApp) deployShop(copies int) {
 	text := strings.NewReplacer("[exit, '0']", "[write]", "30 * * * *", "0 3 1 6 *",
 		"{type: postgres}", fmt.Sprintf("{type: postgres, options: {copies: %d}}", copies)).Replace(manifest(1, ""))
 	text += "jobs:\n  fill: {service: uploads, command: [write], tasks: 3, parallel: 2, drain: 20s}\n" +
 		"  long: {service: uploads, command: [write, 1h], drain: 20s}\n"
+	s.must(s.CreateApp(s.ctx, "shop"))
+	s.deployImages("shop", text, "web", "uploads", "resource-usual")
+	s.awaitQuiet()
+}
+
+// deployImages deploys images that the registry really has, so that the app can be cloned, as staging.
+func (r *rack) deployImages(app api.AppName, text string, services ...string) {
+	r.t.Helper()
 	described, _ := json.Marshal(map[string]string{"manifest": text})
 	files := []string{"build.json", string(described)}
-	for _, service := range []string{"web", "uploads", "resource-usual"} {
-		files = append(files, service+".B1.tar", s.imageOf(service))
+	for _, service := range services {
+		files = append(files, service+".B1.tar", r.imageOf(service))
 	}
 	var archive bytes.Buffer
 	packed := gzip.NewWriter(&archive)
-	s.tarOf(packed, files...)
-	s.must(nil, packed.Close())
-	s.must(s.CreateApp(s.ctx, "shop"))
-	b, err := s.ImportBuild(s.ctx, "shop", &archive)
-	s.must(nil, err)
-	succeeded(s.rack, s.promote("shop", string(b.Release)))
-	s.awaitQuiet()
+	r.tarOf(packed, files...)
+	r.must(nil, packed.Close())
+	b, err := r.ImportBuild(r.ctx, app, &archive)
+	r.must(nil, err)
+	for _, m := range r.machines {
+		for _, image := range b.Images {
+			for _, image.Repository = range []string{string(app), "staging"} {
+				m.engine.AddImage(image.Ref(), fake.Image{Program: program, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}}})
+			}
+		}
+	}
+	succeeded(r, r.promote(app, string(b.Release)))
 }
 
 // data returns the record of the database, or that of the volume.

@@ -81,6 +81,9 @@ func program(ctx context.Context, p *fake.Process) int {
 		fmt.Fprint(p.Stdout, env[p.Args[at+1]])
 		return 0
 	}
+	if env["BUCKET_USER"] != "" && slices.Contains(p.Args, "bucket") {
+		_ = migrate(p, "bucket") // its volume is never empty
+	}
 	script := p.Args[len(p.Args)-1]
 	if strings.HasSuffix(script, "exec sh") {
 		return shell(p, env)

@@ -16,6 +16,7 @@ import (
 
 	"slipway/e2e/bench"
 	"slipway/e2e/browser"
+	"slipway/e2e/programs"
 )
 
 // TestBenchDevelop measures what a developer waits for. The rows go to the file in SLIPWAY_BENCH_DEVELOP.
@@ -80,6 +81,7 @@ func TestBenchDevelop(t *testing.T) {
 func goEdit(r *rack, rows *bench.Report) {
 	r.BaseImages("golang", "postgres", "redis")
 	dir := filepath.Join(r.Dir, "shop")
+	programs.Box(r.T)
 	if err := os.CopyFS(dir, os.DirFS("../../examples/shop")); err != nil {
 		r.T.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/need"
+	"slipway/e2e/programs"
 )
 
 // TestRamp: the copies of examples/shop follow its load up, down, to zero and back, and no request fails.
@@ -63,6 +64,7 @@ func TestRamp(t *testing.T) {
 func scaledShop(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
+	programs.Box(t)
 	if err := os.CopyFS(dir, os.DirFS("../../examples/shop")); err != nil {
 		t.Fatal(err)
 	}

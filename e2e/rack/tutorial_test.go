@@ -22,6 +22,7 @@ import (
 	"slipway/e2e/browser"
 	"slipway/e2e/edge/acmetest"
 	"slipway/e2e/need"
+	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
 
@@ -62,6 +63,7 @@ type reader struct {
 //   - Pebble for Let's Encrypt; curl trusts only its root.
 func newReader(t *testing.T) *reader {
 	t.Helper()
+	programs.Box(t)
 	dns := acmetest.NewDNS(t)
 	r := &rack{Test: rig.Start(t, rig.Config{Place: rig.InOneProcess, Flags: []string{
 		"--domain", "apps.example.com", "--public-https", "443", "--resolver", dns.Addr}})}
@@ -298,7 +300,7 @@ func (r *reader) portrait(b *browser.Browser) {
 	r.Must("scale", "web", "--count", "3", "-a", "shop")
 	b.Click("shop")
 	b.Await("3 of 3 ready")
-	picture := b.Window(1100, 560)
+	picture := b.Window(1100, 520)
 	if *rewrite && len(picture) > portraitMax {
 		r.T.Errorf("the picture of the console has %d bytes, the limit is %d", len(picture), portraitMax)
 	}

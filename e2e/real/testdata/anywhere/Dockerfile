@@ -1,0 +1,2 @@
+FROM clients
+COPY app.js /app.js
