@@ -25,7 +25,7 @@ func (a *fakeAgent) copyFiles(ctx context.Context, v *state.View) {
 			}
 			a.propose(ctx, state.EndVolumeBackup{App: r.App, Volume: r.ID, Backup: b})
 		}
-		if r.RestoringFiles() {
+		if r.RestoringFiles() && v.Loads(r) {
 			into := r.Restore.Into
 			if node, _ := v.RestoreNode(r); !r.Restore.Files.Started.IsZero() {
 				a.propose(ctx, state.EndFileRestore{App: r.App, Volume: r.ID, Into: into.Directory, Failure: failure(into.Node)})
