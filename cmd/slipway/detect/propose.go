@@ -400,7 +400,7 @@ type unknown struct{ *detector }
 
 func (u unknown) needs() {
 	u.databases(nil)
-	u.web.Listens = u.Program != "" || len(u.appsBelow()) > 0
+	u.web.Listens = true // nothing tells whether it has a page at /
 }
 
 func (unknown) image() error        { return nil }

@@ -79,7 +79,7 @@ func (b Bare) propose(held *api.Held) (*Proposal, error) {
 		p.Checks = slices.DeleteFunc(p.Checks, func(c string) bool { return c == p.PortCheck })
 	}
 	for i := range p.Services { // nobody could list the variables of a manifest that is in no file
-		if s := &p.Services[i]; s.Image == "" {
+		if s := &p.Services[i]; s.Image == "" && !slices.Contains(p.Environment, "*") {
 			s.Environment = append(s.Environment, "*")
 		}
 	}
