@@ -33,6 +33,7 @@ func (m *Manifest) CheckSlips() error {
 	slips := &Problems{}
 	for _, w := range m.Warnings {
 		if w.slip {
+			w.Message = strings.Replace(w.Message, " is ignored;", ";", 1) // it is refused
 			slips.List = append(slips.List, Problem(w))
 		}
 	}

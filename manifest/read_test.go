@@ -294,7 +294,7 @@ services: {web: {resources: [main-db, shop-db, cache, pages]}}`, manifest.Option
 		"resource-new":     "postgres postgres:18 5432 {0.1 cpu 256 MiB 0 B} data at /var/lib/postgresql/data map[PGDATA:/var/lib/postgresql/data POSTGRES_DB:app POSTGRES_PASSWORD: POSTGRES_USER:app] []",
 		"resource-shop-db": "mariadb mariadb:11.4 3306 {0.1 cpu 512 MiB 0 B} data at /var/lib/mysql map[MARIADB_DATABASE:app MARIADB_PASSWORD:p2 MARIADB_ROOT_PASSWORD:p2 MARIADB_USER:app] [--max-connect-errors=4294967295]",
 		"resource-cache":   "redis own/redis:1 6379 {0.1 cpu 128 MiB 0 B} data at /data map[REDISCLI_AUTH:p3] [redis-server --appendonly yes --maxmemory 76mb --requirepass p3]",
-		"resource-files":   "s3 rack.internal/slipway/box 9000 {0.1 cpu 128 MiB 0 B} data at /data map[BUCKET_PASSWORD: BUCKET_USER:app] [/slipbox bucket :9000 /data]",
+		"resource-files":   "s3 rack.internal/slipway/box 9000 {0.1 cpu 128 MiB 0 B} data at /data map[BUCKET_NAME:app.bucket BUCKET_PASSWORD: BUCKET_USER:app] [/slipbox bucket :9000 /data]",
 		"resource-pages":   "memcached memcached:1.6 11211 {0.1 cpu 64 MiB 0 B}  map[] [memcached -m 48]",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
