@@ -23,6 +23,10 @@ func TestEachVersionIsBuilt(t *testing.T) {
 	}
 	t.Run("dev", func(t *testing.T) { isBuilt(t, "dev", Need) })
 	t.Run("next", func(t *testing.T) { isBuilt(t, "next", Next) })
+	t.Run("slipbox", func(t *testing.T) {
+		t.Parallel()
+		Box(t)
+	})
 	for _, r := range Releases() {
 		t.Run(r.Version, func(t *testing.T) {
 			if r != LastRelease() {
