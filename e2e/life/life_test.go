@@ -113,7 +113,7 @@ func (a app) isVisited() {
 
 	b.Go(console.URL)
 	b.Click("Sign in")
-	b.Await("Nothing is wrong")
+	b.Await(a.Verdict())
 	b.Await("https://web.guestbook.localhost")
 }
 

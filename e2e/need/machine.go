@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -106,3 +107,12 @@ func Repository(t testing.TB) string {
 
 // started is the directory of the package. Tests may leave it.
 var started, _ = os.Getwd()
+
+// Room is for a test that expects a rack without troubles. A node has one if its disk is 80 % full.
+func Room(t testing.TB) {
+	t.Helper()
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(os.TempDir(), &disk); err == nil && 4*disk.Bavail < disk.Blocks-disk.Bfree {
+		Missing(t, "room: free a fifth of the disk that has %s", os.TempDir())
+	}
+}

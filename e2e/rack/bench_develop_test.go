@@ -175,7 +175,7 @@ func firstPage(r *rack, rows *bench.Report) {
 		b.Await("signs you in once")
 		b.Eval(noteClick)
 		b.Click("Sign in")
-		b.Await("Nothing is wrong")
+		b.Await(r.Verdict())
 		firsts = append(firsts, took("seen"))
 		server, _, _ := strings.Cut(link.URL, "/console/")
 		b.Go(server + "/health")

@@ -44,6 +44,7 @@ func (r *rack) trouble(key, state string) (found api.Trouble, printed string) {
 // TestStatus causes troubles with real containers, builds and drains, and types the commands that slipway status names.
 func TestStatus(t *testing.T) {
 	need.Rack(t)
+	need.Room(t)
 	t.Parallel()
 	r := start(t)
 	src := r.source("shop", 1, "timers:\n  report:\n    schedule: \"@yearly\"\n    service: web\n    command: exit 4\n")
@@ -108,6 +109,7 @@ func TestStatus(t *testing.T) {
 // TestStatusAfterTheLeaderIsGone: the next leader has never heard of it, and still lists it.
 func TestStatusAfterTheLeaderIsGone(t *testing.T) {
 	need.Rack(t)
+	need.Room(t)
 	t.Parallel()
 	r := startWith(t, rig.Config{Servers: 3, Nodes: 1})
 	status := func(want int, text string) {

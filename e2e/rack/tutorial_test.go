@@ -32,6 +32,7 @@ var rewrite = flag.Bool("rewrite", false, "let TestTutorial write docs/console.p
 // print with the page, and makes the edits of its diff blocks. newReader has what is substituted.
 func TestTutorial(t *testing.T) {
 	need.Long(t)
+	need.Room(t)
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/tutorial.md")
 	if err != nil {

@@ -228,7 +228,7 @@ func (a anywhere) inABrowser(app api.AppName) {
 	n := newcomer{clone: clone{forge: &forge{Test: a.Test}}, b: browser.Open(a.T, link)}
 	n.b.Go(link)
 	n.b.Click("Sign in")
-	n.b.Await("Nothing is wrong")
+	n.b.Await(n.Verdict())
 	for _, page := range [][3]string{
 		{"resources", "", "Used by"}, {"resources-data", "/data", "Data of"}, {"bucket", "/databases/files", api.BucketName},
 		{"mailbox", "/databases/mail", "migrated"}, {"mail", "/databases/mail?mail=2", "https://shop.test/1"},

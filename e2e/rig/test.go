@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/await"
 	"slipway/e2e/programs"
@@ -31,6 +32,20 @@ const busy = 4
 func (u *User) Await(what string, limit time.Duration, look func() (state string, ok bool)) {
 	u.T.Helper()
 	await.For(u.T, what, busy*limit, look)
+}
+
+// Verdict returns what the console says of a rack that is well. The disk of this machine may be filling, which no test
+// can help.
+func (u *User) Verdict() string {
+	u.T.Helper()
+	all, err := u.Troubles(u.T.Context(), "")
+	if err != nil {
+		u.T.Fatal(err)
+	}
+	if len(all) == 1 && all[0].Kind == api.TroubleDisk && all[0].App == "" && !all[0].Urgent {
+		return "is filling"
+	}
+	return "Nothing is wrong"
 }
 
 // Test is a rack under test, and its user.
