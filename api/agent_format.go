@@ -10,12 +10,14 @@ import (
 const AttributeFormat = "agent.format"
 
 // AgentFormat is the AttributeFormat of this program. It rises only with a format that changes assignments.
-const AgentFormat = 12
+const AgentFormat = 13
 
 // Needs returns the format that an agent must understand to run the service as its manifest says; 0 if each agent can.
 // An older agent would ignore what it does not know, and run a process as another user or with another command.
 func (s *ServiceSpec) Needs() int {
 	switch {
+	case slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Seed != "" }):
+		return 13
 	case s.Batch:
 		return 12
 	case s.OwnEntrypoint, s.WorkDir != "", s.User != "", s.StopSignal != "", s.TTY, len(s.Ulimits)+len(s.Sysctls) > 0,
@@ -32,8 +34,10 @@ func (s *ServiceSpec) Needs() int {
 }
 
 // Understands reports whether the agent of a node can run a service.
-func (n *Node) Understands(s *ServiceSpec) bool {
-	needs := s.Needs()
+func (n *Node) Understands(s *ServiceSpec) bool { return n.Reads(s.Needs()) }
+
+// Reads reports whether the agent of a node understands a format.
+func (n *Node) Reads(needs int) bool {
 	if needs == 0 {
 		return true
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -43,6 +44,10 @@ type App struct {
 	// Closed means that all its services are closed, see ServiceSpec.Closed. Confined means that it may call no other app.
 	Closed   bool `json:"closed,omitzero" since:"12"`
 	Confined bool `json:"confined,omitzero" since:"12"`
+	// Trial means that it is the clone in which the rack tries an update. It reaches nothing but its own services.
+	Trial bool `json:"trial,omitzero" since:"13"`
+	// UpdateSought is when the rack last began to look for new images.
+	UpdateSought time.Time `json:"update_sought,omitzero" since:"13"`
 	// Held is the manifest that the rack holds for it; nil if it holds none.
 	Held *Held `json:"held,omitempty" since:"13"`
 	// Rename is set while the rack gives it another name.
@@ -141,6 +146,11 @@ type Build struct {
 // Imported reports whether a build was created with its images, so that there is nothing to build.
 func (b *Build) Imported() bool { return b.Status == BuildCreated && len(b.Images) > 0 }
 
+// OnlyCopies reports whether a build runs no Dockerfile, because all its services name an image.
+func (b *Build) OnlyCopies() bool {
+	return len(b.Services) > 0 && !slices.ContainsFunc(b.Services, func(s ServiceSpec) bool { return s.Build != nil })
+}
+
 // BuildSecrets is the part of a build that is encrypted at rest.
 type BuildSecrets struct {
 	// Env is the environment at the start of the build. Arguments that are not given are taken from it.
@@ -169,7 +179,12 @@ type BuildOptions struct {
 	Upgrades ResourceName `json:"upgrades,omitzero" since:"12"`
 	// Job is the job whose image the build makes. Such a build has no release. Only the rack sets it.
 	Job JobID `json:"job,omitzero" since:"12"`
+	// Update is the proposal for which the build fetches images. Such a build has no release. Only the rack sets it.
+	Update ProposalID `json:"update,omitzero" since:"13"`
 }
+
+// OnlyImages reports whether the build makes no release.
+func (o *BuildOptions) OnlyImages() bool { return o.Upgrades != "" || o.Job != "" || o.Update != "" }
 
 // Image is one image in the rack's registry.
 type Image struct {
@@ -228,6 +243,10 @@ type Release struct {
 	Stopped bool `json:"stopped,omitzero" since:"13"`
 	// Shared has the version of each shared value in the environment, by its reference.
 	Shared map[string]uint64 `json:"shared,omitempty" since:"13"`
+	// Steady means that the services of the app have steady addresses for each other.
+	Steady bool `json:"steady,omitzero" since:"13"`
+	// Updates is set if the rack looks for new images while the release is active.
+	Updates *Updates `json:"updates,omitempty" since:"13"`
 }
 
 // ReleaseSecrets is the part of a release that is encrypted at rest.

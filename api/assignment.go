@@ -32,6 +32,8 @@ type Assignment struct {
 	InitImage Image            `json:"init_image,omitzero"`
 	Run       *RunSpec         `json:"run,omitempty"`
 	Build     *BuildAssignment `json:"build,omitempty"`
+	// Portless means that no service of its release has a port, so that one which the process opens is news.
+	Portless bool `json:"portless,omitempty"`
 	// Purge means that the app is deleted for good: the data of the service is deleted with the process.
 	Purge bool `json:"purge,omitempty"`
 	// Volumes is the directory of the generation of its volumes, or else App.Volumes.

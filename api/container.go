@@ -14,7 +14,7 @@ type File struct {
 	Image string `json:"image,omitzero" since:"12"`
 	// Writable gives each process a copy that it can change, and that is not kept.
 	Writable bool `json:"writable,omitzero" since:"12"`
-	// Executable is for a template of the source. An Image has modes of its own.
+	// Executable is for a text. An Image has modes of its own.
 	Executable bool `json:"executable,omitzero" since:"12"`
 }
 

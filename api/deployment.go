@@ -13,7 +13,7 @@ const (
 	DeployRollingBack DeploymentStatus = "rolling-back"
 	// DeploySucceeded has a verified receipt.
 	DeploySucceeded DeploymentStatus = "succeeded"
-	// DeployFailed ended with the old release active again; but see Deployment.Stranded.
+	// DeployFailed ended with the old release active again; but see Deployment.Stranded and Stays.
 	DeployFailed DeploymentStatus = "failed"
 	// DeployCancelled is like DeployFailed, but a user requested it.
 	DeployCancelled DeploymentStatus = "cancelled"
@@ -60,6 +60,9 @@ type Deployment struct {
 	BackingUp bool `json:"backing_up,omitzero" since:"13"`
 	// Stranded means that the previous release did not start again on such volumes. Cause says how to restore them.
 	Stranded bool `json:"stranded,omitzero" since:"13"`
+	// Stays means that it has failed, and its release is active all the same: it was the first of an app that runs as
+	// under Docker.
+	Stays bool `json:"stays,omitzero" since:"13"`
 }
 
 // Failure is the evidence for a failed deployment, taken from the process that made it fail.
@@ -98,6 +101,12 @@ type ServiceReceipt struct {
 	// MoreStarted and MoreStopped count the processes that are not listed: a receipt lists at most ReceiptMax.
 	MoreStarted int `json:"more_started,omitempty"`
 	MoreStopped int `json:"more_stopped,omitempty"`
+	// Done means that its copy has done its work, and has exited with 0.
+	Done bool `json:"done,omitzero" since:"13"`
+	// Warnings say what the nodes have seen of its ports and its files, and what to do.
+	Warnings []string `json:"warnings,omitempty" since:"13"`
+	// NotHTTP is its port, if that has a URL and does not speak HTTP.
+	NotHTTP int `json:"not_http,omitzero" since:"13"`
 	// Canary has the figures of both releases, by share.
 	Canary []CanaryResult `json:"canary,omitempty" since:"6"`
 }

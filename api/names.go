@@ -37,3 +37,17 @@ func AliasOf(key string) (name string, ok bool) {
 	name, ok = strings.CutPrefix(key, aliasPrefix)
 	return strings.ReplaceAll(name, "/", "."), ok
 }
+
+// steadyPrefix begins the key of a steady address among the names that servers send to nodes. Like that of an alias, it
+// has no dots. Its only value is the address, with the port 1 if the name of the service leads to it.
+const steadyPrefix = "steady/"
+
+// SteadyKey returns the key of the steady address of a service.
+func SteadyKey(k ServiceKey) string { return steadyPrefix + k.String() }
+
+// SteadyOf returns the service that a key stands for; false if it is not that of a steady address.
+func SteadyOf(key string) (k ServiceKey, ok bool) {
+	rest, ok := strings.CutPrefix(key, steadyPrefix)
+	app, service, _ := strings.Cut(rest, "/")
+	return ServiceKey{App: AppName(app), Service: ServiceName(service)}, ok
+}

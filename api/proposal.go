@@ -23,11 +23,13 @@ const (
 	ProposeScale     ProposalKind = "scale"
 	ProposeRestart   ProposalKind = "restart"
 	ProposeRestore   ProposalKind = "restore" // replaces data with those of a backup
+	ProposeUpdate    ProposalKind = "update"  // deploys the images that the tags of the manifest name now
 )
 
 // Deploys reports whether proposals of the kind end in a deployment.
 func (k ProposalKind) Deploys() bool {
-	return k == ProposeRelease || k == ProposePromotion || k == ProposeRollback || k == ProposeVariables
+	return k == ProposeRelease || k == ProposePromotion || k == ProposeRollback || k == ProposeVariables ||
+		k == ProposeUpdate
 }
 
 // ProposedChange is what a proposal does. Each kind has only some of the fields.
@@ -60,6 +62,7 @@ const (
 	ProposalRejected ProposalStatus = "rejected"
 	ProposalStale    ProposalStatus = "stale" // something has changed since it was made
 	ProposalFailed   ProposalStatus = "failed"
+	ProposalNeedless ProposalStatus = "needless" // an update has found nothing to do
 )
 
 // Proposal is a change of an app that the rack makes once, when all its gates are open.
@@ -91,6 +94,8 @@ type Proposal struct {
 	// Irreversible means that a backup of the app precedes it, if it needs an approval. Backup is that backup.
 	Irreversible bool     `json:"irreversible,omitempty"`
 	Backup       BackupID `json:"backup,omitempty"`
+	// Trial is set for an update.
+	Trial *Trial `json:"trial,omitempty" since:"13"`
 
 	Status ProposalStatus `json:"status"`
 	// Gates are its gates as they are now, while it waits.
@@ -115,6 +120,7 @@ const (
 	GateReceipt  = "receipt"
 	GateWait     = "wait"
 	GateTests    = "tests"
+	GateTrial    = "trial"
 	GateApproval = "approval"
 	GateFreeze   = "freeze"
 	GateBackup   = "backup"

@@ -79,6 +79,8 @@ type ServiceSpec struct {
 	DependsOn []Dependency `json:"depends_on,omitzero" since:"12"`
 	// Once means that it has no copies, and runs to its end in each deployment, see HookOnce.
 	Once bool `json:"once,omitzero" since:"12"`
+	// Docker means that its processes find what Docker gives them, and says what becomes of one that ends.
+	Docker Restart `json:"docker,omitzero" since:"13"`
 	// Batch means that it has no copies, and runs only as the tasks of jobs.
 	Batch bool `json:"batch,omitzero" since:"12"`
 
@@ -341,6 +343,8 @@ type Volume struct {
 	Sub    string `json:"sub,omitzero" since:"12"`
 	// Owner is its service, if it is not shared and the home of that service is another one.
 	Owner ServiceName `json:"owner,omitzero" since:"12"`
+	// Seed is the digest of the image with the files that it starts with, as in File.Image; "" for none.
+	Seed string `json:"seed,omitzero" since:"13"`
 }
 
 // Kept reports whether the contents of the volume survive the process.
@@ -396,6 +400,10 @@ type Service struct {
 	Reason Reason `json:"reason,omitzero" since:"13"`
 	// RestartAt is when a restart was last requested. Processes created before it are replaced.
 	RestartAt time.Time `json:"restart_at,omitzero"`
+	// Done means that its copy has done its work, see ServiceSpec.MayEnd. A deployment or a restart takes that back.
+	Done bool `json:"done,omitzero" since:"13"`
+	// Seen has what nodes have noticed about its copies, and the manifest does not say. It is never changed in place.
+	Seen map[ProcessID]*Seen `json:"seen,omitempty" since:"13"`
 	// Auto is the last count that autoscaling asked for; nil if it never did.
 	Auto *AutoCount `json:"auto,omitempty" since:"4"`
 	// Certificate is the ID of the certificate that somebody chose for the domains; "" leaves it to the manifest.
@@ -414,7 +422,7 @@ type AutoCount struct {
 // Scaled returns the current scale: the manifest's, with the count from autoscaling, unless a user has set an
 // override.
 func (s *Service) Scaled(manifest Scale) Scale {
-	if manifest.Stopped {
+	if manifest.Stopped || s.Done {
 		manifest.Count = 0
 		return manifest
 	}

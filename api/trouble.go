@@ -15,6 +15,8 @@ const (
 	TroubleBucket      TroubleKind = "bucket" // its object says which aspect
 	TroubleDisk        TroubleKind = "disk"
 	TroubleVolume      TroubleKind = "volume"
+	TroubleFiles       TroubleKind = "files"   // outside of volumes; its object is the service
+	TroublePort        TroubleKind = "port"    // its object is the service
 	TroubleBackup      TroubleKind = "backup"  // its object is the resource
 	TroubleArchive     TroubleKind = "archive" // its object is the resource
 	TroubleCertificate TroubleKind = "certificate"
@@ -39,7 +41,7 @@ func TroubleKinds() []TroubleKind {
 		TroubleService, TroubleDatabase, TroubleStandby, TroubleNode, TroubleServer, TroubleBucket, TroubleDisk,
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
 		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
-		TroubleOperation, TroubleVariable,
+		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort,
 	}
 }
 

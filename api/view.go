@@ -130,6 +130,8 @@ type ProcessInfo struct {
 	Paused *Pause `json:"paused,omitempty"`
 	// Labels are those of its service in its release; nil for none.
 	Labels *Labels `json:"labels,omitempty"`
+	// Seen is what its node has noticed; nil for nothing.
+	Seen *Seen `json:"seen,omitempty"`
 }
 
 // ReleaseInfo describes a release.

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -103,9 +102,21 @@ type FileRestore struct {
 	// Path is the only path that is restored, as processes see it; "" for all. It goes into the generation in use, so
 	// Restore.Into has the number of that one, and no node.
 	Path string `json:"path,omitempty"`
+	// Rescue is set if Path comes from a process that has ended, and not from a backup.
+	Rescue *Rescue `json:"rescue,omitempty" since:"13"`
 	// Started is when the leader began to copy. Stopped is when it stopped the copies, to put Path in its place.
 	Started time.Time `json:"started,omitzero"`
 	Stopped time.Time `json:"stopped,omitzero"`
+}
+
+// Rescue is a stray that goes into a volume.
+type Rescue struct {
+	// Node keeps it for Process, which had it at Path.
+	Process ProcessID `json:"process,omitempty" since:"13"`
+	Node    NodeID    `json:"node,omitempty" since:"13"`
+	Path    string    `json:"path,omitempty" since:"13"`
+	// Into is the directory of the volume, and the path in it.
+	Into string `json:"into,omitempty" since:"13"`
 }
 
 // MoveStatus is the status of a move.
@@ -157,7 +168,7 @@ func (r *VolumeRecord) Paused() string {
 	case r.Moving() && r.Move.Status == MovePaused:
 		return "its volume is moving to node " + r.Move.Into.NodeName
 	case r.RestoringFiles() && !r.Restore.Files.Stopped.IsZero():
-		return fmt.Sprintf("a path of its volume is being restored from backup %s", r.Restore.Backup)
+		return "a path of its volume is being restored from " + r.Restore.Source()
 	}
 	return ""
 }

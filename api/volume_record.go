@@ -208,6 +208,9 @@ func (r *Restore) Source() string {
 	if r.Point != nil {
 		return r.Into.Source()
 	}
+	if r.Files != nil && r.Files.Rescue != nil {
+		return "process " + string(r.Files.Rescue.Process)
+	}
 	return "backup " + string(r.Backup)
 }
 

@@ -64,6 +64,9 @@ type RestoreRequest struct {
 	Volume api.VolumeID
 	From   api.AppName
 	Path   string
+	// Process stands in place of a backup. It has ended, and what it had at Stray goes to Path, which is in a volume.
+	Process api.ProcessID
+	Stray   string
 	// Save backs up the data that are replaced, first. If that fails, only the restore of a path does.
 	Save bool
 }
@@ -72,7 +75,8 @@ type RestoreRequest struct {
 func (c *Client) BeginRestore(ctx context.Context, app api.AppName, r RestoreRequest) (api.Operation, error) {
 	return one[api.Operation](c.rpc.BeginRestore(ctx, &pb.BeginRestoreRequest{
 		App: string(app), Backup: string(r.Backup), Resource: string(r.Resource), Volume: string(r.Volume),
-		From: string(r.From), Path: r.Path, Save: r.Save, RequestId: requestID(),
+		From: string(r.From), Path: r.Path, Process: string(r.Process), Stray: r.Stray, Save: r.Save,
+		RequestId: requestID(),
 	}))
 }
 

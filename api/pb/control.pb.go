@@ -2523,6 +2523,8 @@ type BeginRestoreRequest struct {
 	Path          string                 `protobuf:"bytes,6,opt,name=path,proto3" json:"path,omitempty"`
 	Save          bool                   `protobuf:"varint,7,opt,name=save,proto3" json:"save,omitempty"` // back up first what it replaces
 	RequestId     string                 `protobuf:"bytes,8,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Process       string                 `protobuf:"bytes,9,opt,name=process,proto3" json:"process,omitempty"` // in place of a backup: the process that has left a stray, which goes to path
+	Stray         string                 `protobuf:"bytes,10,opt,name=stray,proto3" json:"stray,omitempty"`    // where the process had it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2609,6 +2611,20 @@ func (x *BeginRestoreRequest) GetSave() bool {
 func (x *BeginRestoreRequest) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetProcess() string {
+	if x != nil {
+		return x.Process
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetStray() string {
+	if x != nil {
+		return x.Stray
 	}
 	return ""
 }
@@ -3379,6 +3395,118 @@ func (x *ChangeManifestRequest) GetRequestId() string {
 	return ""
 }
 
+type TemplateRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // for a list, the words to search for
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TemplateRequest) Reset() {
+	*x = TemplateRequest{}
+	mi := &file_control_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TemplateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TemplateRequest) ProtoMessage() {}
+
+func (x *TemplateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TemplateRequest.ProtoReflect.Descriptor instead.
+func (*TemplateRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *TemplateRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type CatalogueRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"` // "" removes it
+	Commit        string                 `protobuf:"bytes,3,opt,name=commit,proto3" json:"commit,omitempty"`
+	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CatalogueRequest) Reset() {
+	*x = CatalogueRequest{}
+	mi := &file_control_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CatalogueRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CatalogueRequest) ProtoMessage() {}
+
+func (x *CatalogueRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CatalogueRequest.ProtoReflect.Descriptor instead.
+func (*CatalogueRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *CatalogueRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CatalogueRequest) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *CatalogueRequest) GetCommit() string {
+	if x != nil {
+		return x.Commit
+	}
+	return ""
+}
+
+func (x *CatalogueRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type RenameAppRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
@@ -3390,7 +3518,7 @@ type RenameAppRequest struct {
 
 func (x *RenameAppRequest) Reset() {
 	*x = RenameAppRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3402,7 +3530,7 @@ func (x *RenameAppRequest) String() string {
 func (*RenameAppRequest) ProtoMessage() {}
 
 func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3415,7 +3543,7 @@ func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameAppRequest.ProtoReflect.Descriptor instead.
 func (*RenameAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RenameAppRequest) GetApp() string {
@@ -3451,7 +3579,7 @@ type SharedVariableRequest struct {
 
 func (x *SharedVariableRequest) Reset() {
 	*x = SharedVariableRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3463,7 +3591,7 @@ func (x *SharedVariableRequest) String() string {
 func (*SharedVariableRequest) ProtoMessage() {}
 
 func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3476,7 +3604,7 @@ func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedVariableRequest.ProtoReflect.Descriptor instead.
 func (*SharedVariableRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SharedVariableRequest) GetTeam() string {
@@ -3518,7 +3646,7 @@ type RackDomainRequest struct {
 
 func (x *RackDomainRequest) Reset() {
 	*x = RackDomainRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3530,7 +3658,7 @@ func (x *RackDomainRequest) String() string {
 func (*RackDomainRequest) ProtoMessage() {}
 
 func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3543,7 +3671,7 @@ func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RackDomainRequest.ProtoReflect.Descriptor instead.
 func (*RackDomainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RackDomainRequest) GetDomain() string {
@@ -3577,7 +3705,7 @@ type ListRepositoriesRequest struct {
 
 func (x *ListRepositoriesRequest) Reset() {
 	*x = ListRepositoriesRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3589,7 +3717,7 @@ func (x *ListRepositoriesRequest) String() string {
 func (*ListRepositoriesRequest) ProtoMessage() {}
 
 func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3602,7 +3730,7 @@ func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRepositoriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRepositoriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListRepositoriesRequest) GetHost() string {
@@ -3628,7 +3756,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3640,7 +3768,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3653,7 +3781,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -3674,7 +3802,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3686,7 +3814,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3699,7 +3827,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -3734,7 +3862,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3746,7 +3874,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3759,7 +3887,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -3795,7 +3923,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3807,7 +3935,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3820,7 +3948,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -3861,7 +3989,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3873,7 +4001,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3886,7 +4014,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -3924,7 +4052,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3936,7 +4064,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3949,7 +4077,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -4019,7 +4147,7 @@ type SetPipelineRequest struct {
 
 func (x *SetPipelineRequest) Reset() {
 	*x = SetPipelineRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4159,7 @@ func (x *SetPipelineRequest) String() string {
 func (*SetPipelineRequest) ProtoMessage() {}
 
 func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4172,7 @@ func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*SetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SetPipelineRequest) GetApp() string {
@@ -4080,7 +4208,7 @@ type FreezeAppRequest struct {
 
 func (x *FreezeAppRequest) Reset() {
 	*x = FreezeAppRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4092,7 +4220,7 @@ func (x *FreezeAppRequest) String() string {
 func (*FreezeAppRequest) ProtoMessage() {}
 
 func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4105,7 +4233,7 @@ func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAppRequest.ProtoReflect.Descriptor instead.
 func (*FreezeAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *FreezeAppRequest) GetApp() string {
@@ -4147,7 +4275,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4159,7 +4287,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4172,7 +4300,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ProposeRequest) GetApp() string {
@@ -4207,7 +4335,7 @@ type GetProposalRequest struct {
 
 func (x *GetProposalRequest) Reset() {
 	*x = GetProposalRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4347,7 @@ func (x *GetProposalRequest) String() string {
 func (*GetProposalRequest) ProtoMessage() {}
 
 func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4360,7 @@ func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProposalRequest.ProtoReflect.Descriptor instead.
 func (*GetProposalRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *GetProposalRequest) GetApp() string {
@@ -4273,7 +4401,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4285,7 +4413,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4298,7 +4426,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -4375,7 +4503,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4515,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4528,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -4443,7 +4571,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4455,7 +4583,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4468,7 +4596,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -4574,7 +4702,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4586,7 +4714,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4599,7 +4727,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -4625,7 +4753,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4637,7 +4765,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4650,7 +4778,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -4668,7 +4796,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4680,7 +4808,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4693,7 +4821,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 type ListRisksRequest struct {
@@ -4704,7 +4832,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4716,7 +4844,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4729,7 +4857,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 type NodeRequest struct {
@@ -4742,7 +4870,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4754,7 +4882,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4767,7 +4895,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -4800,7 +4928,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4812,7 +4940,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4825,7 +4953,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -4885,7 +5013,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +5025,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5038,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 type SetEncryptionRequest struct {
@@ -4923,7 +5051,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4935,7 +5063,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4948,7 +5076,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -4973,7 +5101,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4985,7 +5113,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4998,7 +5126,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 type FinishUpgradeRequest struct {
@@ -5010,7 +5138,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5022,7 +5150,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5035,7 +5163,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -5055,7 +5183,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5067,7 +5195,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5080,7 +5208,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -5105,7 +5233,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5117,7 +5245,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5130,7 +5258,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 type RotateAuthorityRequest struct {
@@ -5145,7 +5273,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5157,7 +5285,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5170,7 +5298,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -5196,7 +5324,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5208,7 +5336,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5221,7 +5349,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -5240,7 +5368,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5252,7 +5380,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5265,7 +5393,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -5283,7 +5411,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5295,7 +5423,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5436,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 type PushImageRequest struct {
@@ -5323,7 +5451,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5335,7 +5463,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5348,7 +5476,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -5373,7 +5501,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5513,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5526,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 type PutCertificateRequest struct {
@@ -5412,7 +5540,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5424,7 +5552,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5437,7 +5565,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -5471,7 +5599,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5483,7 +5611,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5496,7 +5624,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -5525,7 +5653,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5537,7 +5665,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5550,7 +5678,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -5589,7 +5717,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5601,7 +5729,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5614,7 +5742,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -5628,7 +5756,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5640,7 +5768,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5653,7 +5781,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -5686,7 +5814,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5698,7 +5826,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5711,7 +5839,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -5729,7 +5857,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5741,7 +5869,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5754,7 +5882,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 type PutDNSProviderRequest struct {
@@ -5772,7 +5900,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5784,7 +5912,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5797,7 +5925,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -5845,7 +5973,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5857,7 +5985,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5870,7 +5998,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -5895,7 +6023,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5907,7 +6035,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5920,7 +6048,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 type PutAddressRequest struct {
@@ -5936,7 +6064,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5948,7 +6076,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5961,7 +6089,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -6009,7 +6137,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6021,7 +6149,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6034,7 +6162,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -6059,7 +6187,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6071,7 +6199,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6084,7 +6212,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 type PutDrainRequest struct {
@@ -6100,7 +6228,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6112,7 +6240,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6125,7 +6253,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -6173,7 +6301,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6185,7 +6313,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6198,7 +6326,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -6228,7 +6356,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6240,7 +6368,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6253,7 +6381,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -6302,7 +6430,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6314,7 +6442,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6327,7 +6455,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -6363,7 +6491,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6375,7 +6503,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6388,7 +6516,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -6429,7 +6557,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6441,7 +6569,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6454,7 +6582,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -6479,7 +6607,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6491,7 +6619,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6504,7 +6632,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 type PutRegistryRequest struct {
@@ -6519,7 +6647,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6531,7 +6659,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6544,7 +6672,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -6585,7 +6713,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6597,7 +6725,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6610,7 +6738,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -6635,7 +6763,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6647,7 +6775,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6660,7 +6788,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 type CreateTokenRequest struct {
@@ -6677,7 +6805,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6689,7 +6817,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6702,7 +6830,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -6757,7 +6885,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6769,7 +6897,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6782,7 +6910,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -6809,7 +6937,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6821,7 +6949,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6834,7 +6962,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -6861,7 +6989,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6873,7 +7001,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6886,7 +7014,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -6911,7 +7039,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6923,7 +7051,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6936,7 +7064,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 type PutLoginProviderRequest struct {
@@ -6950,7 +7078,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6962,7 +7090,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6975,7 +7103,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -7008,7 +7136,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7020,7 +7148,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7033,7 +7161,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -7053,7 +7181,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7065,7 +7193,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7078,7 +7206,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -7105,7 +7233,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7117,7 +7245,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7130,7 +7258,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -7155,7 +7283,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7167,7 +7295,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7180,7 +7308,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 type BeginLoginRequest struct {
@@ -7193,7 +7321,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7205,7 +7333,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7218,7 +7346,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -7244,7 +7372,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7256,7 +7384,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7269,7 +7397,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -7290,7 +7418,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7302,7 +7430,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7315,7 +7443,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -7349,7 +7477,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7361,7 +7489,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7374,7 +7502,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -7400,7 +7528,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7412,7 +7540,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7425,7 +7553,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -7444,7 +7572,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7456,7 +7584,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7469,7 +7597,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -7488,7 +7616,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7500,7 +7628,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7513,7 +7641,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -7531,7 +7659,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7543,7 +7671,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7556,7 +7684,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 type OpenConsoleRequest struct {
@@ -7567,7 +7695,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7579,7 +7707,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7592,7 +7720,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 type SignInRequest struct {
@@ -7603,7 +7731,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7615,7 +7743,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7628,7 +7756,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 type SignOutRequest struct {
@@ -7639,7 +7767,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7651,7 +7779,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7664,7 +7792,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 type PassReply struct {
@@ -7678,7 +7806,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7690,7 +7818,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7703,7 +7831,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -7735,7 +7863,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7747,7 +7875,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7760,7 +7888,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 type PutPoolRequest struct {
@@ -7773,7 +7901,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7785,7 +7913,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7798,7 +7926,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -7827,7 +7955,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7839,7 +7967,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7852,7 +7980,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{135}
+	return file_control_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -7904,7 +8032,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7916,7 +8044,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7929,7 +8057,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{136}
+	return file_control_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -8047,7 +8175,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8059,7 +8187,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8072,7 +8200,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{137}
+	return file_control_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -8291,7 +8419,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8303,7 +8431,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8316,7 +8444,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{138}
+	return file_control_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Open) GetKind() string {
@@ -8441,7 +8569,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8453,7 +8581,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8466,7 +8594,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{139}
+	return file_control_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -8492,7 +8620,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8504,7 +8632,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8517,7 +8645,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{140}
+	return file_control_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -8540,7 +8668,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8552,7 +8680,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8565,7 +8693,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{141}
+	return file_control_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Failure) GetCode() string {
@@ -8807,7 +8935,7 @@ const file_control_proto_rawDesc = "" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12\x1a\n" +
 	"\bconfined\x18\x05 \x01(\bR\bconfined\x12\x12\n" +
 	"\x04data\x18\x06 \x01(\bR\x04data\x12\x12\n" +
-	"\x04team\x18\x10 \x01(\tR\x04team\"\xce\x01\n" +
+	"\x04team\x18\x10 \x01(\tR\x04team\"\xfe\x01\n" +
 	"\x13BeginRestoreRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06backup\x18\x02 \x01(\tR\x06backup\x12\x1a\n" +
@@ -8817,7 +8945,10 @@ const file_control_proto_rawDesc = "" +
 	"\x04path\x18\x06 \x01(\tR\x04path\x12\x12\n" +
 	"\x04save\x18\a \x01(\bR\x04save\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\b \x01(\tR\trequestId\"e\n" +
+	"request_id\x18\b \x01(\tR\trequestId\x12\x18\n" +
+	"\aprocess\x18\t \x01(\tR\aprocess\x12\x14\n" +
+	"\x05stray\x18\n" +
+	" \x01(\tR\x05stray\"e\n" +
 	"\x10OperationRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -8883,7 +9014,15 @@ const file_control_proto_rawDesc = "" +
 	"\brevision\x18\x03 \x01(\x03H\x00R\brevision\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestIdB\v\n" +
-	"\t_revision\"W\n" +
+	"\t_revision\"%\n" +
+	"\x0fTemplateRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"o\n" +
+	"\x10CatalogueRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x16\n" +
+	"\x06commit\x18\x03 \x01(\tR\x06commit\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"W\n" +
 	"\x10RenameAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
@@ -9286,7 +9425,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06object\x18\x04 \x01(\tR\x06object2\x95o\n" +
+	"\x06object\x18\x04 \x01(\tR\x06object2\xa0q\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -9310,7 +9449,11 @@ const file_control_proto_rawDesc = "" +
 	"\bStartApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12?\n" +
 	"\tRenameApp\x12\x1c.slipway.v1.RenameAppRequest\x1a\x14.slipway.v1.Document\x12;\n" +
 	"\vGetManifest\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12I\n" +
-	"\x0eChangeManifest\x12!.slipway.v1.ChangeManifestRequest\x1a\x14.slipway.v1.Document\x12O\n" +
+	"\x0eChangeManifest\x12!.slipway.v1.ChangeManifestRequest\x1a\x14.slipway.v1.Document\x12B\n" +
+	"\rListTemplates\x12\x1b.slipway.v1.TemplateRequest\x1a\x14.slipway.v1.Document\x12@\n" +
+	"\vGetTemplate\x12\x1b.slipway.v1.TemplateRequest\x1a\x14.slipway.v1.Document\x12B\n" +
+	"\x0eListCatalogues\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12?\n" +
+	"\fPutCatalogue\x12\x1c.slipway.v1.CatalogueRequest\x1a\x11.slipway.v1.Empty\x12O\n" +
 	"\x13ListSharedVariables\x12!.slipway.v1.SharedVariableRequest\x1a\x15.slipway.v1.Documents\x12I\n" +
 	"\x11PutSharedVariable\x12!.slipway.v1.SharedVariableRequest\x1a\x11.slipway.v1.Empty\x12L\n" +
 	"\x14RemoveSharedVariable\x12!.slipway.v1.SharedVariableRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
@@ -9540,7 +9683,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -9595,119 +9738,121 @@ var file_control_proto_goTypes = []any{
 	(*UploadSourceReply)(nil),                 // 50: slipway.v1.UploadSourceReply
 	(*CreateBuildRequest)(nil),                // 51: slipway.v1.CreateBuildRequest
 	(*ChangeManifestRequest)(nil),             // 52: slipway.v1.ChangeManifestRequest
-	(*RenameAppRequest)(nil),                  // 53: slipway.v1.RenameAppRequest
-	(*SharedVariableRequest)(nil),             // 54: slipway.v1.SharedVariableRequest
-	(*RackDomainRequest)(nil),                 // 55: slipway.v1.RackDomainRequest
-	(*ListRepositoriesRequest)(nil),           // 56: slipway.v1.ListRepositoriesRequest
-	(*BuildChunk)(nil),                        // 57: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 58: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 59: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 60: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 61: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 62: slipway.v1.SetEnvRequest
-	(*SetPipelineRequest)(nil),                // 63: slipway.v1.SetPipelineRequest
-	(*FreezeAppRequest)(nil),                  // 64: slipway.v1.FreezeAppRequest
-	(*ProposeRequest)(nil),                    // 65: slipway.v1.ProposeRequest
-	(*GetProposalRequest)(nil),                // 66: slipway.v1.GetProposalRequest
-	(*ScaleRequest)(nil),                      // 67: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 68: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 69: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 70: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 71: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 72: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 73: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 74: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 75: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 76: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 77: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 78: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 79: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 80: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 81: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 82: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 83: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 84: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 85: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 86: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 87: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 88: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 89: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 90: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 91: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 92: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 93: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 94: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 95: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 96: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 97: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 98: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 99: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 100: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 101: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 102: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 103: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 104: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 105: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 106: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 107: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 108: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 109: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 110: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 111: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 112: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 113: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 114: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 115: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 116: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 117: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 118: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 119: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 120: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 121: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 122: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 123: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 124: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 125: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 126: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 127: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 128: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 129: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 130: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 131: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 132: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 133: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 134: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 135: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 136: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 137: slipway.v1.Frame
-	(*Open)(nil),                              // 138: slipway.v1.Open
-	(*Resize)(nil),                            // 139: slipway.v1.Resize
-	(*Exit)(nil),                              // 140: slipway.v1.Exit
-	(*Failure)(nil),                           // 141: slipway.v1.Failure
-	nil,                                       // 142: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 143: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 144: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 145: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 146: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 147: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 148: slipway.v1.RunRequest.EnvEntry
+	(*TemplateRequest)(nil),                   // 53: slipway.v1.TemplateRequest
+	(*CatalogueRequest)(nil),                  // 54: slipway.v1.CatalogueRequest
+	(*RenameAppRequest)(nil),                  // 55: slipway.v1.RenameAppRequest
+	(*SharedVariableRequest)(nil),             // 56: slipway.v1.SharedVariableRequest
+	(*RackDomainRequest)(nil),                 // 57: slipway.v1.RackDomainRequest
+	(*ListRepositoriesRequest)(nil),           // 58: slipway.v1.ListRepositoriesRequest
+	(*BuildChunk)(nil),                        // 59: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 60: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 61: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 62: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 63: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 64: slipway.v1.SetEnvRequest
+	(*SetPipelineRequest)(nil),                // 65: slipway.v1.SetPipelineRequest
+	(*FreezeAppRequest)(nil),                  // 66: slipway.v1.FreezeAppRequest
+	(*ProposeRequest)(nil),                    // 67: slipway.v1.ProposeRequest
+	(*GetProposalRequest)(nil),                // 68: slipway.v1.GetProposalRequest
+	(*ScaleRequest)(nil),                      // 69: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 70: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 71: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 72: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 73: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 74: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 75: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 76: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 77: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 78: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 79: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 80: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 81: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 82: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 83: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 84: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 85: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 86: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 87: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 88: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 89: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 90: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 91: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 92: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 93: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 94: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 95: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 96: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 97: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 98: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 99: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 100: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 101: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 102: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 103: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 104: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 105: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 106: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 107: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 108: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 109: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 110: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 111: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 112: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 113: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 114: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 115: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 116: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 117: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 118: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 119: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 120: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 121: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 122: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 123: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 124: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 125: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 126: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 127: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 128: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 129: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 130: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 131: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 132: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 133: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 134: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 135: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 136: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 137: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 138: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 139: slipway.v1.Frame
+	(*Open)(nil),                              // 140: slipway.v1.Open
+	(*Resize)(nil),                            // 141: slipway.v1.Resize
+	(*Exit)(nil),                              // 142: slipway.v1.Exit
+	(*Failure)(nil),                           // 143: slipway.v1.Failure
+	nil,                                       // 144: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 145: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 146: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 147: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 148: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 149: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 150: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	142, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	144, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
 	48,  // 1: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	143, // 2: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	144, // 3: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	70,  // 4: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	71,  // 5: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	145, // 6: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	146, // 7: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	147, // 8: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	121, // 9: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	148, // 10: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	138, // 11: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	139, // 12: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	140, // 13: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	141, // 14: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	145, // 2: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	146, // 3: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	72,  // 4: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	73,  // 5: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	147, // 6: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	148, // 7: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	149, // 8: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	123, // 9: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	150, // 10: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	140, // 11: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	141, // 12: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	142, // 13: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	143, // 14: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 15: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	7,   // 16: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	5,   // 17: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -9726,418 +9871,426 @@ var file_control_proto_depIdxs = []int32{
 	43,  // 30: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
 	7,   // 31: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
 	7,   // 32: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
-	53,  // 33: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
+	55,  // 33: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
 	7,   // 34: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
 	52,  // 35: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
-	54,  // 36: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
-	54,  // 37: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	54,  // 38: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	55,  // 39: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
-	45,  // 40: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	34,  // 41: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	7,   // 42: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 43: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 44: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	7,   // 45: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	23,  // 46: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 47: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 48: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 49: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 50: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	24,  // 51: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
-	23,  // 52: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	7,   // 53: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	21,  // 54: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	21,  // 55: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	21,  // 56: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	25,  // 57: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	26,  // 58: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	23,  // 59: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
-	41,  // 60: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
-	40,  // 61: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
-	42,  // 62: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
-	42,  // 63: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
-	42,  // 64: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
-	6,   // 65: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 66: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 67: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 68: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	17,  // 69: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	16,  // 70: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 71: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 72: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	7,   // 73: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	11,  // 74: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	46,  // 75: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	49,  // 76: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	51,  // 77: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 78: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	19,  // 79: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	19,  // 80: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	58,  // 81: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	59,  // 82: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 83: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	19,  // 84: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	60,  // 85: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	19,  // 86: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	62,  // 87: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	19,  // 88: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	19,  // 89: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	19,  // 90: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 91: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
-	63,  // 92: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
-	64,  // 93: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
-	65,  // 94: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
-	65,  // 95: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
-	7,   // 96: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
-	66,  // 97: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
-	19,  // 98: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
-	19,  // 99: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
-	7,   // 100: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	19,  // 101: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	19,  // 102: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 103: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	67,  // 104: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	34,  // 105: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 106: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	19,  // 107: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	18,  // 108: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 109: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	19,  // 110: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 111: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 112: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 113: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	22,  // 114: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 115: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 116: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	19,  // 117: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	19,  // 118: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	20,  // 119: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	20,  // 120: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	27,  // 121: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	28,  // 122: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	29,  // 123: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	30,  // 124: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	27,  // 125: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	31,  // 126: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	32,  // 127: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	33,  // 128: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	3,   // 129: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	56,  // 130: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
-	12,  // 131: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
-	12,  // 132: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
-	7,   // 133: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
-	13,  // 134: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
-	7,   // 135: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
-	14,  // 136: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
-	15,  // 137: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
-	14,  // 138: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
-	7,   // 139: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	38,  // 140: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	19,  // 141: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	35,  // 142: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
-	7,   // 143: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
-	36,  // 144: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
-	19,  // 145: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
-	19,  // 146: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
-	0,   // 147: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
-	37,  // 148: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
-	37,  // 149: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	135, // 150: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	19,  // 151: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	19,  // 152: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	136, // 153: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	137, // 154: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	19,  // 155: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	34,  // 156: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	68,  // 157: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	69,  // 158: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	73,  // 159: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	72,  // 160: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 161: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	74,  // 162: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	74,  // 163: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	75,  // 164: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	74,  // 165: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	133, // 166: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	134, // 167: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	76,  // 168: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	80,  // 169: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	78,  // 170: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	79,  // 171: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 172: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	77,  // 173: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	81,  // 174: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	82,  // 175: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	83,  // 176: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	85,  // 177: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	86,  // 178: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	107, // 179: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	108, // 180: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	109, // 181: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	87,  // 182: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	88,  // 183: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	89,  // 184: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	89,  // 185: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	90,  // 186: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	91,  // 187: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	92,  // 188: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	93,  // 189: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	94,  // 190: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	95,  // 191: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	96,  // 192: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	97,  // 193: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	98,  // 194: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	99,  // 195: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	100, // 196: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	101, // 197: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	102, // 198: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	102, // 199: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 200: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	103, // 201: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	104, // 202: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	104, // 203: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	105, // 204: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	106, // 205: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	110, // 206: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	111, // 207: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	113, // 208: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	114, // 209: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	115, // 210: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	116, // 211: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	117, // 212: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	118, // 213: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	119, // 214: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	119, // 215: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	119, // 216: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	120, // 217: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	121, // 218: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	123, // 219: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	125, // 220: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	126, // 221: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	126, // 222: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	127, // 223: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	128, // 224: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	111, // 225: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
-	129, // 226: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	130, // 227: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	131, // 228: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 229: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 230: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 231: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 232: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 233: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 234: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 235: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 236: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 237: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 238: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 239: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 240: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 241: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 242: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 243: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 244: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 245: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
-	1,   // 246: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
-	1,   // 247: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
-	1,   // 248: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
-	1,   // 249: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
-	2,   // 250: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
-	0,   // 251: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 252: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 253: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
-	1,   // 254: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 255: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 256: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 257: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 258: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 259: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 260: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 261: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 262: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 263: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 264: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 265: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 266: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 267: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 268: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 269: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 270: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 271: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 273: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 274: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 275: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 276: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 277: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 278: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 279: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 280: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 281: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 282: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 283: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 284: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 285: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 286: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 287: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 288: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	47,  // 289: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	50,  // 290: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 291: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 292: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 293: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	57,  // 294: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 295: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	137, // 296: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 297: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 298: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 299: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	61,  // 300: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 301: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 302: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 303: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 304: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 305: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 306: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 307: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 308: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 309: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 310: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 311: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 312: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 313: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	2,   // 314: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 315: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 316: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 317: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 318: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 319: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 320: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 321: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 322: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 323: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 324: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 325: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 326: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	57,  // 327: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 328: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 329: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 330: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 331: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 332: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 333: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 334: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 335: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 336: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 337: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 338: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 339: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 340: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 341: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 342: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 343: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	2,   // 344: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
-	1,   // 345: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 346: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 347: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 348: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 349: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 350: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 351: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 352: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	2,   // 353: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 354: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 355: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 356: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 357: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 358: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 359: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 360: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 361: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 362: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 363: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 364: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 365: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 366: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 367: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	137, // 368: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 369: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 370: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 371: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 372: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 373: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 374: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 375: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 376: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 377: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 378: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 379: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 380: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 381: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 382: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 383: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 384: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 385: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 386: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 387: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 388: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 389: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	84,  // 390: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 391: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 392: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 393: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 394: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 395: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 396: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 397: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 398: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 399: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 400: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 401: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 402: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 403: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 404: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 405: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 406: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 407: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 408: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 409: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 410: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 411: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 412: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 413: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 414: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 415: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 416: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 417: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 418: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 419: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 420: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	112, // 421: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 422: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	112, // 423: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 424: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 425: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 426: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 427: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 428: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 429: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 430: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 431: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	122, // 432: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	124, // 433: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 434: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 435: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 436: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	124, // 437: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 438: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	132, // 439: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
-	132, // 440: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	132, // 441: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 442: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	229, // [229:443] is the sub-list for method output_type
-	15,  // [15:229] is the sub-list for method input_type
+	53,  // 36: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
+	53,  // 37: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
+	3,   // 38: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
+	54,  // 39: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
+	56,  // 40: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
+	56,  // 41: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	56,  // 42: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	57,  // 43: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
+	45,  // 44: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	34,  // 45: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	7,   // 46: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 47: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	7,   // 48: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	7,   // 49: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	23,  // 50: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 51: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 52: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 53: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	23,  // 54: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	24,  // 55: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
+	23,  // 56: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	7,   // 57: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	21,  // 58: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	21,  // 59: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	21,  // 60: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
+	25,  // 61: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	26,  // 62: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	23,  // 63: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
+	41,  // 64: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
+	40,  // 65: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
+	42,  // 66: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
+	42,  // 67: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
+	42,  // 68: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
+	6,   // 69: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	7,   // 70: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	7,   // 71: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	7,   // 72: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	17,  // 73: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	16,  // 74: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 75: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	16,  // 76: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	7,   // 77: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	11,  // 78: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	46,  // 79: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	49,  // 80: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	51,  // 81: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	7,   // 82: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	19,  // 83: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	19,  // 84: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	60,  // 85: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	61,  // 86: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	7,   // 87: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	19,  // 88: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	62,  // 89: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	19,  // 90: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	64,  // 91: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	19,  // 92: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	19,  // 93: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	19,  // 94: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	7,   // 95: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
+	65,  // 96: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	66,  // 97: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	67,  // 98: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	67,  // 99: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	7,   // 100: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
+	68,  // 101: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	19,  // 102: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
+	19,  // 103: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
+	7,   // 104: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	19,  // 105: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	19,  // 106: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	7,   // 107: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	69,  // 108: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	34,  // 109: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	7,   // 110: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	19,  // 111: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	18,  // 112: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	7,   // 113: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	19,  // 114: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 115: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 116: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	19,  // 117: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	22,  // 118: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 119: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	22,  // 120: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	19,  // 121: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	19,  // 122: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	20,  // 123: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	20,  // 124: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	27,  // 125: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	28,  // 126: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	29,  // 127: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	30,  // 128: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	27,  // 129: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	31,  // 130: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	32,  // 131: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	33,  // 132: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 133: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	58,  // 134: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
+	12,  // 135: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	12,  // 136: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	7,   // 137: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	13,  // 138: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	7,   // 139: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	14,  // 140: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	15,  // 141: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	14,  // 142: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	7,   // 143: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	38,  // 144: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	19,  // 145: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	35,  // 146: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
+	7,   // 147: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
+	36,  // 148: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
+	19,  // 149: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
+	19,  // 150: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
+	0,   // 151: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
+	37,  // 152: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
+	37,  // 153: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
+	137, // 154: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	19,  // 155: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	19,  // 156: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	138, // 157: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	139, // 158: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	19,  // 159: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	34,  // 160: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	70,  // 161: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	71,  // 162: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	75,  // 163: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	74,  // 164: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	4,   // 165: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	76,  // 166: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	76,  // 167: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	77,  // 168: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	76,  // 169: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	135, // 170: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	136, // 171: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	78,  // 172: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	82,  // 173: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	80,  // 174: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	81,  // 175: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 176: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	79,  // 177: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	83,  // 178: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	84,  // 179: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	85,  // 180: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	87,  // 181: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	88,  // 182: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	109, // 183: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	110, // 184: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	111, // 185: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	89,  // 186: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	90,  // 187: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	91,  // 188: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	91,  // 189: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	92,  // 190: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	93,  // 191: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	94,  // 192: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	95,  // 193: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	96,  // 194: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	97,  // 195: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	98,  // 196: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	99,  // 197: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	100, // 198: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	101, // 199: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	102, // 200: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	103, // 201: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	104, // 202: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	104, // 203: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	7,   // 204: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	105, // 205: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	106, // 206: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	106, // 207: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	107, // 208: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	108, // 209: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	112, // 210: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	113, // 211: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	115, // 212: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	116, // 213: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	117, // 214: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	118, // 215: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	119, // 216: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	120, // 217: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	121, // 218: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	121, // 219: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	121, // 220: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	122, // 221: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	123, // 222: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	125, // 223: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	127, // 224: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	128, // 225: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	128, // 226: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	129, // 227: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	130, // 228: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	113, // 229: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	131, // 230: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	132, // 231: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	133, // 232: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 233: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 234: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 235: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	2,   // 236: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 237: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 238: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 239: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 240: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 241: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 242: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 243: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 244: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 245: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 246: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 247: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 248: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 249: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 250: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 251: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 252: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 253: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	1,   // 254: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
+	1,   // 255: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
+	1,   // 256: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
+	0,   // 257: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
+	2,   // 258: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 259: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 260: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 261: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 262: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 263: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 264: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 265: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 266: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 267: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 268: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 269: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 270: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 272: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 273: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 274: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 275: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 276: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 277: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 278: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 279: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 280: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 281: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 282: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 283: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 284: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 285: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 286: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 287: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 288: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 289: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 290: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 291: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 292: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 293: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 294: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 295: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 296: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	47,  // 297: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	50,  // 298: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 299: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 300: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 301: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	59,  // 302: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 303: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	139, // 304: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 305: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 306: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 307: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	63,  // 308: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 309: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 310: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 311: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 312: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 313: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 314: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 315: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 316: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 317: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 318: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 319: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 320: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 321: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	2,   // 322: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 323: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 324: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 325: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 326: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 327: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 328: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 329: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 330: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 331: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 332: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 333: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 334: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	59,  // 335: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 336: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 337: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 338: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 339: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 340: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 341: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 342: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 343: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 344: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 345: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 346: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 347: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 348: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 349: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 350: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 351: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 352: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 353: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 354: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 355: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 356: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 357: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 358: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 359: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 360: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	2,   // 361: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 362: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 363: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 364: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 365: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 366: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 367: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 368: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 369: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 370: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 371: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 372: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 373: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 374: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 375: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	139, // 376: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 377: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 378: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 379: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 380: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 381: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 382: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 383: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 384: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 385: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 386: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 387: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 388: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 389: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 390: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 391: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 392: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 393: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 394: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 395: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 396: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 397: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	86,  // 398: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 399: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 400: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 401: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 402: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 403: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 404: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 405: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 406: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 407: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 408: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 409: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 410: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 411: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 412: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 413: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 414: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 415: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 416: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 417: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 418: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 419: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 420: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 421: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 422: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 423: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 424: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 425: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 426: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 427: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 428: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	114, // 429: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 430: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	114, // 431: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 432: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 433: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 434: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 435: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 436: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 437: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 438: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 439: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	124, // 440: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	126, // 441: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 442: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 443: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 444: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	126, // 445: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 446: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	134, // 447: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	134, // 448: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	134, // 449: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 450: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	233, // [233:451] is the sub-list for method output_type
+	15,  // [15:233] is the sub-list for method input_type
 	15,  // [15:15] is the sub-list for extension type_name
 	15,  // [15:15] is the sub-list for extension extendee
 	0,   // [0:15] is the sub-list for field type_name
@@ -10149,16 +10302,16 @@ func file_control_proto_init() {
 		return
 	}
 	file_control_proto_msgTypes[52].OneofWrappers = []any{}
-	file_control_proto_msgTypes[67].OneofWrappers = []any{}
-	file_control_proto_msgTypes[69].OneofWrappers = []any{
+	file_control_proto_msgTypes[69].OneofWrappers = []any{}
+	file_control_proto_msgTypes[71].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[75].OneofWrappers = []any{}
-	file_control_proto_msgTypes[137].OneofWrappers = []any{
+	file_control_proto_msgTypes[77].OneofWrappers = []any{}
+	file_control_proto_msgTypes[139].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -10178,7 +10331,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   149,
+			NumMessages:   151,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -46,6 +46,10 @@ const (
 	Control_RenameApp_FullMethodName                  = "/slipway.v1.Control/RenameApp"
 	Control_GetManifest_FullMethodName                = "/slipway.v1.Control/GetManifest"
 	Control_ChangeManifest_FullMethodName             = "/slipway.v1.Control/ChangeManifest"
+	Control_ListTemplates_FullMethodName              = "/slipway.v1.Control/ListTemplates"
+	Control_GetTemplate_FullMethodName                = "/slipway.v1.Control/GetTemplate"
+	Control_ListCatalogues_FullMethodName             = "/slipway.v1.Control/ListCatalogues"
+	Control_PutCatalogue_FullMethodName               = "/slipway.v1.Control/PutCatalogue"
 	Control_ListSharedVariables_FullMethodName        = "/slipway.v1.Control/ListSharedVariables"
 	Control_PutSharedVariable_FullMethodName          = "/slipway.v1.Control/PutSharedVariable"
 	Control_RemoveSharedVariable_FullMethodName       = "/slipway.v1.Control/RemoveSharedVariable"
@@ -270,6 +274,10 @@ type ControlClient interface {
 	RenameApp(ctx context.Context, in *RenameAppRequest, opts ...grpc.CallOption) (*Document, error)
 	GetManifest(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	ChangeManifest(ctx context.Context, in *ChangeManifestRequest, opts ...grpc.CallOption) (*Document, error)
+	ListTemplates(ctx context.Context, in *TemplateRequest, opts ...grpc.CallOption) (*Document, error)
+	GetTemplate(ctx context.Context, in *TemplateRequest, opts ...grpc.CallOption) (*Document, error)
+	ListCatalogues(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error)
+	PutCatalogue(ctx context.Context, in *CatalogueRequest, opts ...grpc.CallOption) (*Empty, error)
 	ListSharedVariables(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Documents, error)
 	PutSharedVariable(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Empty, error)
 	RemoveSharedVariable(ctx context.Context, in *SharedVariableRequest, opts ...grpc.CallOption) (*Empty, error)
@@ -747,6 +755,46 @@ func (c *controlClient) ChangeManifest(ctx context.Context, in *ChangeManifestRe
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_ChangeManifest_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListTemplates(ctx context.Context, in *TemplateRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ListTemplates_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) GetTemplate(ctx context.Context, in *TemplateRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetTemplate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ListCatalogues(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ListCatalogues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PutCatalogue(ctx context.Context, in *CatalogueRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_PutCatalogue_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -2769,6 +2817,10 @@ type ControlServer interface {
 	RenameApp(context.Context, *RenameAppRequest) (*Document, error)
 	GetManifest(context.Context, *AppRequest) (*Document, error)
 	ChangeManifest(context.Context, *ChangeManifestRequest) (*Document, error)
+	ListTemplates(context.Context, *TemplateRequest) (*Document, error)
+	GetTemplate(context.Context, *TemplateRequest) (*Document, error)
+	ListCatalogues(context.Context, *GetRackRequest) (*Document, error)
+	PutCatalogue(context.Context, *CatalogueRequest) (*Empty, error)
 	ListSharedVariables(context.Context, *SharedVariableRequest) (*Documents, error)
 	PutSharedVariable(context.Context, *SharedVariableRequest) (*Empty, error)
 	RemoveSharedVariable(context.Context, *SharedVariableRequest) (*Empty, error)
@@ -3095,6 +3147,18 @@ func (UnimplementedControlServer) GetManifest(context.Context, *AppRequest) (*Do
 }
 func (UnimplementedControlServer) ChangeManifest(context.Context, *ChangeManifestRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method ChangeManifest not implemented")
+}
+func (UnimplementedControlServer) ListTemplates(context.Context, *TemplateRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListTemplates not implemented")
+}
+func (UnimplementedControlServer) GetTemplate(context.Context, *TemplateRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetTemplate not implemented")
+}
+func (UnimplementedControlServer) ListCatalogues(context.Context, *GetRackRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListCatalogues not implemented")
+}
+func (UnimplementedControlServer) PutCatalogue(context.Context, *CatalogueRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutCatalogue not implemented")
 }
 func (UnimplementedControlServer) ListSharedVariables(context.Context, *SharedVariableRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSharedVariables not implemented")
@@ -4063,6 +4127,78 @@ func _Control_ChangeManifest_Handler(srv interface{}, ctx context.Context, dec f
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).ChangeManifest(ctx, req.(*ChangeManifestRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListTemplates_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TemplateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListTemplates(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListTemplates_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListTemplates(ctx, req.(*TemplateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_GetTemplate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TemplateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetTemplate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetTemplate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetTemplate(ctx, req.(*TemplateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ListCatalogues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ListCatalogues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ListCatalogues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ListCatalogues(ctx, req.(*GetRackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PutCatalogue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CatalogueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PutCatalogue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PutCatalogue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PutCatalogue(ctx, req.(*CatalogueRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -7548,6 +7684,22 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ChangeManifest",
 			Handler:    _Control_ChangeManifest_Handler,
+		},
+		{
+			MethodName: "ListTemplates",
+			Handler:    _Control_ListTemplates_Handler,
+		},
+		{
+			MethodName: "GetTemplate",
+			Handler:    _Control_GetTemplate_Handler,
+		},
+		{
+			MethodName: "ListCatalogues",
+			Handler:    _Control_ListCatalogues_Handler,
+		},
+		{
+			MethodName: "PutCatalogue",
+			Handler:    _Control_PutCatalogue_Handler,
 		},
 		{
 			MethodName: "ListSharedVariables",
