@@ -94,7 +94,8 @@ func (l *loader) configFiles(in mounts.Paths, configs *tree.Node, m *Manifest) (
 		}
 		f := l.content(&m.Configs[i], item, m)
 		f.Path, f.Writable = path.Join(dir.Text, name.String("")), item.Get("writable").Flag(false)
-		l.needsValues(item.Get("writable"))
+		f.Executable = f.Executable || f.Image == "" && item.Get("executable").Flag(false)
+		l.needsValues(item.Get("writable"), item.Get("executable"))
 		if l.mounts.Claim(in, item, f.Path, path.Join(dir.Source, tree.Source(name))) {
 			files = append(files, f)
 		}

@@ -13,12 +13,13 @@ const (
 	formatStandbys    = 12 // databases have standbys
 	formatAlerts      = 12 // the leader asks the alerts of apps
 	formatPlaces      = 13 // the rack runs buckets, mailboxes, MongoDB and the types of AWS
+	formatDocker      = 13 // services run as under Docker, volumes start with files, and the rack tries updates
 	formatValues      = 12 // generate, variables that the rack fills, configs of the source, and logins of resources
 )
 
 // unsupported is what the format of a rack does not support yet.
 type unsupported struct {
-	alerts, autoscaling, files, balancers, order, places, sleep, standbys, values, watch bool
+	alerts, autoscaling, docker, files, balancers, order, places, sleep, standbys, values, watch bool
 }
 
 // unsupported combines Format with the deprecated options.
@@ -27,6 +28,7 @@ func (o Options) unsupported() unsupported {
 	return unsupported{
 		alerts:      before(formatAlerts),
 		autoscaling: before(formatAutoscaling) || o.Steady,
+		docker:      before(formatDocker),
 		files:       before(formatFiles) || o.Plain,
 		balancers:   before(formatBalancers) || o.Inward,
 		order:       before(formatOrder),

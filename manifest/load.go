@@ -140,6 +140,7 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 		m.Balancers = append(m.Balancers, l.balancer(f))
 	}
 	m.Alerts = l.alerts(m, root.Get("alerts"))
+	m.Updates = l.updates(m, root.Get("updates"))
 	l.reportOtherGaps(root)
 }
 

@@ -28,6 +28,7 @@ type Manifest struct {
 	Configs     []Config          `json:"configs,omitempty"`
 	Budget      *Budget           `json:"budget,omitempty"`
 	Logs        *Logs             `json:"logs,omitempty"`
+	Updates     *api.Updates      `json:"updates,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
 	Params      map[string]string `json:"params,omitempty"`
 

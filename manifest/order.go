@@ -28,6 +28,7 @@ func (l *loader) order(m *Manifest) {
 	for i := range m.Services {
 		s := &m.Services[i]
 		l.patience(s)
+		l.docker(s)
 		if once := s.node.Get("once"); once.Flag(false) && !l.needsUpgrade(once) {
 			l.once(s)
 		}
@@ -61,6 +62,17 @@ func (l *loader) patience(s *Service) {
 		return
 	}
 	s.Spec.ProgressDeadline, s.Spec.CrashRestartLimit = deadline.Seconds(0), limit.Number(0)
+}
+
+// docker reads whether a service runs as under Docker.
+func (l *loader) docker(s *Service) {
+	switch n := s.node.Get("docker"); {
+	case n == nil:
+	case l.lacks.docker:
+		l.MarkNotActing(n)
+	default:
+		s.Spec.Docker = api.Restart(n.Get("restart").String(string(api.RestartAlways)))
+	}
 }
 
 // once makes a service one that runs to its end in each deployment, and has no copies.

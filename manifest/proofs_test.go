@@ -12,6 +12,10 @@ import (
 // a function or a transcript. The kernel's client for NFS servers has a test of its own, which needs such a server.
 var proofs = map[string]string{
 	"configMounts[].dir":                                    "e2e/rack/files_test.go filesAreGiven",
+	"configMounts[].executable":                             "manifest/testdata/attributes.txt",
+	"initContainer.configMounts[].executable":               "manifest/testdata/attributes.txt",
+	"resources.NAME.configMounts[].executable":              "manifest/testdata/attributes.txt",
+	"volumes.NAME.config":                                   "manifest/testdata/attributes.txt",
 	"configMounts[].filename":                               "e2e/rack/files_test.go filesAreGiven",
 	"configMounts[].id":                                     "e2e/rack/files_test.go filesAreGiven",
 	"configMounts[].writable":                               "e2e/rack/values_test.go TestDescribedFiles",

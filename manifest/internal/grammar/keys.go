@@ -33,7 +33,8 @@ var TopLevel = sync.OnceValue(func() Rule {
 		"timers":      mapOf(timer()),
 		"jobs":        mapOf(job()).slipwayOnly(),
 		"alerts":      mapOf(alert()).slipwayOnly(),
-		"volumes":     mapOf(tableOf(Keys{})).slipwayOnly(),
+		"volumes":     mapOf(tableOf(Keys{"config": name()})).slipwayOnly(),
+		"updates":     flag().or(tableOf(Keys{"visit": name()})).slipwayOnly(),
 		"balancers":   mapOf(balancer()).v3(),
 		"labels":      mapOf(text()).v3(),
 		"configs": listOf(tableOf(Keys{

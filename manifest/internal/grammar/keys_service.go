@@ -213,6 +213,7 @@ func lifeKeys() Keys {
 		"singleton": flag(),
 		"dependsOn": listOf(name()).or(mapOf(oneOf("started", "healthy", "completed"))).slipwayOnly(),
 		"once":      flag().slipwayOnly(),
+		"docker":    tableOf(Keys{"restart": oneOf("always", "on-failure", "no")}).slipwayOnly(),
 		"agent": flag().or(tableOf(Keys{
 			"enabled": flag(),
 			"ports":   listOf(Rule{What: "a port", Scalar: anyScalar}).v2(),
@@ -323,7 +324,9 @@ func emptyDir() Rule {
 }
 
 func configMount() Rule {
-	return tableOf(Keys{"id": name(), "dir": name(), "filename": name(), "writable": flag().slipwayOnly()})
+	return tableOf(Keys{
+		"id": name(), "dir": name(), "filename": name(), "writable": flag().slipwayOnly(), "executable": flag().slipwayOnly(),
+	})
 }
 
 // clusterKeys configure the platforms that Convox runs on.
