@@ -53,7 +53,7 @@ func decodeReports(b []byte, docs *bodies) (state.UpdateProcesses, error) {
 			s.Addr, s.Started, s.Healthy = string(r.text()), r.signed(), r.signed()
 			continue
 		}
-		s.Other = &api.ProcessStatus{}
+		s.Other = &api.ProcessReport{}
 		if err := docs.next(doc, s.Other); err != nil {
 			return u, fmt.Errorf("process %s: %w", s.Process, err)
 		}

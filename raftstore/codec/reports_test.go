@@ -48,7 +48,7 @@ func TestReportsSurviveTheLog(t *testing.T) {
 		back, statuses := got[0].Command.(state.UpdateProcesses), map[api.ProcessID]api.ProcessStatus{}
 		var order []api.ProcessID
 		for _, r := range back.Statuses {
-			statuses[r.Process], order = r.Status(), append(order, r.Process)
+			statuses[r.Process], order = r.Status().ProcessStatus, append(order, r.Process)
 		}
 		if back.Node != u.Node || !reflect.DeepEqual(statuses, want) || !slices.IsSorted(order) {
 			t.Fatalf("%+v\ncame back as\n%+v, in the order %q", want, statuses, order)
@@ -83,7 +83,7 @@ func TestUsualReportsAreShort(t *testing.T) {
 		t.Errorf("a report takes %d bytes: %v", len(b), err)
 	}
 	s.PeakMemory = 1
-	if processes.ReportOf("p1", s).Other == nil {
+	if processes.ReportOf("p1", api.ProcessReport{ProcessStatus: s}).Other == nil {
 		t.Error("a report loses what is not usual")
 	}
 }

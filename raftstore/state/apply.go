@@ -127,6 +127,8 @@ func (c *change) apply(cmd Command) *api.Error {
 		return cmd.changeApp(c)
 	case sharedCommand:
 		return cmd.changeShared(c)
+	case PutCatalogue:
+		return c.putCatalogue(cmd)
 	case SetDomain:
 		return c.setDomain(cmd)
 	case ForgetDomain:

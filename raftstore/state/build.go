@@ -48,11 +48,11 @@ func (v *View) Builds(app api.AppName) iter.Seq[*api.Build] {
 	return v.buildsOf.Values(string(app) + "\x00")
 }
 
-// SourceBuilds is Builds without those that make the image of a job.
+// SourceBuilds is Builds without those that make the image of a job, or fetch an update.
 func (v *View) SourceBuilds(app api.AppName) iter.Seq[*api.Build] {
 	return func(yield func(*api.Build) bool) {
 		for b := range v.Builds(app) {
-			if b.Options.Job == "" && !yield(b) {
+			if b.Options.Job == "" && b.Options.Update == "" && !yield(b) {
 				return
 			}
 		}
@@ -145,7 +145,7 @@ func (c *change) endBuild(cmd EndBuild) *api.Error {
 	}
 	b.Ended, b.Images, b.Failure, b.Cancelled = c.at, cmd.Images, cmd.Failure, cmd.Cancelled
 	b.Status = api.BuildFailed
-	if (b.Options.Upgrades != "" || b.Options.Job != "") && cmd.Failure == "" {
+	if b.Options.OnlyImages() && cmd.Failure == "" {
 		b.Status = api.BuildComplete
 	}
 	if cmd.Release != nil {

@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"iter"
+	"slices"
 
 	"slipway/api"
 	"slipway/raftstore/state/table"
@@ -103,6 +104,7 @@ func (c *change) createDeployment(cmd CreateDeployment) *api.Error {
 	}
 	c.saveApp(a)
 	c.saveDeployment(d)
+	c.undoDone(a.Name)
 	for i := range r.Services {
 		k := api.ServiceKey{App: a.Name, Service: r.Services[i].Name}
 		if _, ok := c.Service(k); !ok {
@@ -150,6 +152,9 @@ func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeploymen
 		return err
 	}
 	if err := c.checkIsolation(hasClosed(r)); err != nil {
+		if slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return s.Docker != "" }) {
+			err.Message += "; or leave a Compose app open to other apps with x-slipway: {open: true}"
+		}
 		return err
 	}
 	return c.CheckRollback(r, cmd.Repeats)
@@ -201,7 +206,10 @@ func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
 	if d.Status == old.Status {
 		return nil
 	}
-	if d.Status == api.DeploySucceeded {
+	if d.Status == api.DeployRollingBack {
+		c.undoDone(d.App)
+	}
+	if d.Status == api.DeploySucceeded || d.Stays {
 		a, err := c.app(d.App)
 		if err != nil {
 			return err
@@ -212,7 +220,7 @@ func (c *change) updateDeployment(cmd UpdateDeployment) *api.Error {
 		c.settleManifest(&a)
 		c.saveApp(a)
 	}
-	if r, ok := c.Release(d.Release); ok && (d.Status == api.DeployFailed || d.Status == api.DeployCancelled) {
+	if r, ok := c.Release(d.Release); ok && (d.Status == api.DeployFailed && !d.Stays || d.Status == api.DeployCancelled) {
 		c.dropManifest(d.App, r.Manifest)
 	}
 	if d.Status.Ended() {

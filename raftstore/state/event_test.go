@@ -21,7 +21,7 @@ import (
 // transcript of its own.
 var byMachines = []Command{
 	NoteJobs{}, DropJobs{}, StartTasks{},
-	HoldBuild{}, BeginGateTest{}, EndGateTest{}, BackUpForProposal{}, CarryOut{},
+	HoldBuild{}, MoveTrial{}, BeginGateTest{}, EndGateTest{}, BackUpForProposal{}, CarryOut{},
 	ForgetGit{}, NoteGit{}, MoveGitRun{}, TellGitRun{}, PutPull{}, ForgetPull{}, TellPull{}, FillPreview{}, ReadyPreview{},
 	ApprovePull{}, // also of users; its event names who has approved
 	SetFiring{}, TellChannel{}, NoteDelivery{},
@@ -168,6 +168,7 @@ func byUsers() []Command {
 		SetAccount{Account: managed.Account{Region: "eu-west-1"}},
 		SetTargets{Pool: "front"},
 		RemoveAccount{},
+		PutCatalogue{Catalogue: api.Catalogue{Name: "coolify"}},
 		PauseApp{App: "shop"},
 		ResumeApp{App: "shop"},
 		DeleteApp{App: "shop"},

@@ -52,6 +52,7 @@ const (
 	formatWayBack      = 13 // a deployment backs up volumes before another image gets them
 	FormatHeld         = 13 // held manifests, shared values, stopped and renamed apps, invitations, former domains
 	FormatPlaces       = 13 // the rack chooses where resources are, runs buckets and mailboxes, and gives Postgres TLS
+	FormatDocker       = 13 // steady addresses, services that end, files outside of volumes, updates and catalogues
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 
@@ -103,7 +104,7 @@ func Later() map[uint32][]Command {
 			BeginOwnedRestore{}, RetryRestore{}, UseRestore{}, ClaimData{}, SettleData{}, CancelOperation{},
 			BeginClone{}, MoveClone{}, EndClone{}, DropClone{},
 			HoldChanges{}, BeginRename{}, RenameApp{}, EndRename{}, PutShared{}, NoteShared{}, RemoveShared{},
-			SetDomain{}, ForgetDomain{}, PutBucketKeys{},
+			SetDomain{}, ForgetDomain{}, PutBucketKeys{}, PutCatalogue{}, MoveTrial{},
 		},
 	}
 	maps.Copy(later, upcoming())

@@ -185,7 +185,7 @@ func (cmd RetryRestore) changeOperation(c *change) *api.Error {
 		into.Number, into.Directory, into.Node, into.NodeName = next.Number, next.Directory, "", ""
 	}
 	if files := r.Restore.Files; files != nil {
-		r.Restore.Files = &api.FileRestore{App: files.App, Volume: files.Volume, Path: files.Path}
+		r.Restore.Files = &api.FileRestore{App: files.App, Volume: files.Volume, Path: files.Path, Rescue: files.Rescue}
 	}
 	r.Restore.Process = ""
 	amend(&r.Restore.Course, func(course *api.Course) { course.Retries-- })

@@ -120,9 +120,15 @@ func (v *View) Gates(p *Proposal, now time.Time) (gates []api.Gate) {
 	if from, ok := v.App(p.Change.From); ok {
 		gates = v.stagingGates(p, from, &line, now)
 	}
+	if p.Trial != nil {
+		gates = append(gates, api.Gate{Name: api.GateTrial, Open: !p.Trying(), Text: p.Trial.Doing()})
+	}
 	approval := p.Asked || line.Approval
 	if approval {
 		gate := api.Gate{Name: api.GateApproval, Text: "a second person must approve it"}
+		if p.Trial != nil && !line.Approval {
+			gate.Text = "a person must approve it"
+		}
 		if gate.Open = p.Approver != ""; gate.Open {
 			gate.Text = "approved by " + p.Approver
 		}

@@ -134,7 +134,8 @@ func (c *change) updateProcesses(cmd UpdateProcesses) *api.Error {
 		case p.Kind == api.KindPurge && status.State.Ended():
 			c.endPurge(p)
 		default:
-			c.observe(p, status)
+			c.observe(p, status.ProcessStatus)
+			c.noteSeen(p, status.Seen)
 		}
 	}
 	return nil
@@ -168,6 +169,9 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	}
 	if next.Kind == api.KindTask && !next.Live() {
 		c.endTask(&next)
+	}
+	if p.Live() && status.State == api.StateExited && status.ExitCode == 0 {
+		c.noteDone(&next)
 	}
 }
 

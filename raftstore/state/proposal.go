@@ -155,6 +155,9 @@ func (c *change) endProposal(p Proposal, status api.ProposalStatus, cause string
 	}
 	p.Status, p.Cause, p.Ended, p.Sealed = status, cause, c.at, nil
 	c.saveProposal(p)
+	if p.Trial != nil {
+		c.endTrial(&p)
+	}
 	if status == api.ProposalFailed {
 		c.noteProposal(&p)
 		cause = "" // it may have values of variables
@@ -244,11 +247,14 @@ func (c *change) createProposal(a *api.App, p Proposal) *api.Error {
 			"%d proposals of %s wait for app %s, the limit; take one back: slipway proposals reject ID -a %[3]s",
 			own, p.Author, a.Name)
 	}
+	if p.Trial != nil {
+		c.noteSought(*a)
+	}
 	c.saveProposal(p)
 	c.value = string(p.ID)
 	c.event("proposal.created", a.Name, string(p.ID), p.Summary)
 	p.Gates = c.Gates(&p, c.at)
-	if p.Closed(api.GateApproval) && p.Problem == "" {
+	if p.Closed(api.GateApproval) && p.Problem == "" && !p.Trying() {
 		c.noteProposal(&p)
 	}
 	return nil
@@ -284,6 +290,9 @@ func (cmd ApproveProposal) changeGates(c *change) *api.Error {
 	switch {
 	case p.Approver != "":
 		return api.Errorf(api.CodeConflict, "%s has approved proposal %s already", p.Approver, p.ID)
+	case p.Trying():
+		return api.Errorf(api.CodeConflict, "proposal %s has no result yet: %s; see: slipway proposals info %[1]s -a %[3]s",
+			p.ID, p.Trial.Doing(), p.App)
 	case !shown.Closed(api.GateApproval):
 		return api.Errorf(api.CodeConflict, "proposal %s needs no approval; see: slipway proposals info %[1]s -a %s", p.ID, p.App)
 	case among(p.Authors, c.actor) || slices.ContainsFunc(cmd.Names, func(n string) bool { return among(p.Authors, n) }):

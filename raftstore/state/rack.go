@@ -30,6 +30,8 @@ type Rack struct {
 	Former api.Texts `json:",omitzero" since:"13"`
 	// DomainSet means that an admin has set Domain. The flags of the servers no longer change it then.
 	DomainSet bool `json:",omitzero" since:"13"`
+	// Catalogues is nil until an admin changes them.
+	Catalogues *[]api.Catalogue `json:",omitempty" since:"13"`
 }
 
 // ConfigureRack stores the rack's own settings.
@@ -48,7 +50,7 @@ func (c *change) configureRack(cmd ConfigureRack) *api.Error {
 		what = "rack.created"
 	}
 	cmd.Rack.Console, cmd.Rack.FormerConsole = c.rack.Console, c.rack.FormerConsole // only PublishConsole changes it
-	cmd.Rack.Closed = c.rack.Closed
+	cmd.Rack.Closed, cmd.Rack.Catalogues = c.rack.Closed, c.rack.Catalogues
 	cmd.Rack.Encryption = c.rack.Encryption
 	cmd.Rack.Former, cmd.Rack.DomainSet = c.rack.Former, c.rack.DomainSet
 	if c.rack.DomainSet {

@@ -124,7 +124,7 @@ func (c *change) setScale(cmd SetScale) *api.Error {
 	if resized(s.Override, next) {
 		s.RestartAt = c.at // resources are set when a copy is created
 	}
-	s.Override = next
+	s.Override, s.Done = next, false
 	if err := c.CheckScale(s.Key.App, s); err != nil {
 		return err
 	}
@@ -169,7 +169,9 @@ func (c *change) setWant(cmd SetWant) *api.Error {
 	if err != nil {
 		return err
 	}
-	s.Want = slices.Clone(cmd.Want)
+	if !s.Done { // or the rollout has decided before that
+		s.Want = slices.Clone(cmd.Want)
+	}
 	if len(s.Want) == 0 {
 		s.Waiting = ""
 	}
@@ -182,7 +184,7 @@ func (c *change) restartService(cmd RestartService) *api.Error {
 	if err != nil {
 		return err
 	}
-	s.RestartAt = c.at
+	s.RestartAt, s.Done = c.at, false
 	c.saveService(s)
 	c.event("service.restarted", s.Key.App, s.Key.String(), "")
 	return nil

@@ -22,6 +22,8 @@ type (
 		Backup    api.BackupID
 		Path      string
 		Suffix    string
+		// Rescue stands in place of a backup, with a Process and a Path. Apply finds the record.
+		Rescue *api.Rescue `json:",omitempty" since:"13"`
 	}
 	// StartFileRestore records that the leader begins to copy, to a node.
 	StartFileRestore struct {
@@ -78,6 +80,9 @@ func restorable(r *api.VolumeRecord, id api.BackupID) (*api.VolumeBackup, *api.E
 }
 
 func (c *change) beginFileRestore(cmd BeginFileRestore) *api.Error {
+	if cmd.Rescue != nil {
+		return c.beginRescue(cmd)
+	}
 	from, err := c.volume(cmd.From, cmd.Volume)
 	if err != nil {
 		return err
@@ -224,13 +229,14 @@ func (c *change) startFileRestore(cmd StartFileRestore) *api.Error {
 	}
 	b := c.RestoredBackup(&r)
 	switch {
-	case b == nil:
+	case b == nil && r.Restore.Files.Rescue == nil:
 		return api.Errorf(api.CodeNotFound, "backup %s was deleted", r.Restore.Backup)
 	case !r.Restore.Files.Started.IsZero():
 		return api.Errorf(api.CodeConflict, "the restore of %s has begun already", r.Name())
 	}
-	r.Restore.Backup, r.Restore.Files.Started = b.ID, c.at
+	r.Restore.Files.Started = c.at
 	if into := &r.Restore.Into; r.Restore.Files.Path == "" {
+		r.Restore.Backup = b.ID
 		into.Node, into.NodeName, into.Backup, into.Used = cmd.Node, c.NodeName(cmd.Node), b.ID, b.Volumes
 	}
 	c.saveVolume(r)
@@ -262,8 +268,9 @@ func (c *change) endFileRestore(cmd EndFileRestore) *api.Error {
 		c.failRestore(&r, cmd.Failure)
 	case r.Restore.Files.Path != "":
 		r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
-		c.event("restore.done", r.App, r.Name(), fmt.Sprintf("%q of backup %s", r.Restore.Files.Path, r.Restore.Backup))
+		c.event("restore.done", r.App, r.Name(), fmt.Sprintf("%q of %s", r.Restore.Files.Path, r.Restore.Source()))
 		c.saveVolume(r)
+		c.forgetStray(r.Restore.Files.Rescue)
 	case !c.keeps(into.Node):
 		c.failRestore(&r, fmt.Sprintf("node %s, where the backup was unpacked, takes no processes now", into.NodeName))
 	default:

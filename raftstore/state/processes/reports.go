@@ -19,12 +19,12 @@ type Report struct {
 	Addr             string
 	Started, Healthy int64
 	// Other is any other status; nil for the usual one.
-	Other *api.ProcessStatus
+	Other *api.ProcessReport
 }
 
 // ReportOf returns the report with a status.
-func ReportOf(id api.ProcessID, s api.ProcessStatus) Report {
-	if usual(&s) {
+func ReportOf(id api.ProcessID, s api.ProcessReport) Report {
+	if s.Seen == nil && usual(&s.ProcessStatus) {
 		return Report{Process: id, Addr: s.Addr, Started: s.Started.UnixNano(), Healthy: s.Healthy.UnixNano()}
 	}
 	return Report{Process: id, Other: new(s)}
@@ -45,12 +45,12 @@ func usual(s *api.ProcessStatus) bool {
 func inNanoseconds(t time.Time) bool { return t.Equal(time.Unix(0, t.UnixNano())) }
 
 // Status returns what was reported.
-func (r *Report) Status() api.ProcessStatus {
+func (r *Report) Status() api.ProcessReport {
 	if r.Other != nil {
 		return *r.Other
 	}
-	return api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Addr: r.Addr,
-		Started: time.Unix(0, r.Started).UTC(), Healthy: time.Unix(0, r.Healthy).UTC()}
+	return api.ProcessReport{ProcessStatus: api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy,
+		Addr: r.Addr, Started: time.Unix(0, r.Started).UTC(), Healthy: time.Unix(0, r.Healthy).UTC()}}
 }
 
 // Reports are reports about different processes, sorted by their IDs. As JSON, they are an object with each status.
@@ -60,7 +60,7 @@ type Reports []Report
 func ReportsOf(statuses map[api.ProcessID]api.ProcessStatus) Reports {
 	all := make(Reports, 0, len(statuses))
 	for id, s := range statuses {
-		all = append(all, ReportOf(id, s))
+		all = append(all, ReportOf(id, api.ProcessReport{ProcessStatus: s}))
 	}
 	all.Sort()
 	return all
@@ -73,7 +73,7 @@ func (all Reports) Sort() {
 
 // MarshalJSON implements json.Marshaler.
 func (all Reports) MarshalJSON() ([]byte, error) {
-	statuses := make(map[api.ProcessID]api.ProcessStatus, len(all))
+	statuses := make(map[api.ProcessID]api.ProcessReport, len(all))
 	for i := range all {
 		statuses[all[i].Process] = all[i].Status()
 	}
@@ -83,7 +83,7 @@ func (all Reports) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON implements json.Unmarshaler. An unknown field is an error, as everywhere in the log. Times keep their
 // zones, as they do on servers of earlier versions that apply the same entry.
 func (all *Reports) UnmarshalJSON(doc []byte) error {
-	var statuses map[api.ProcessID]*api.ProcessStatus
+	var statuses map[api.ProcessID]*api.ProcessReport
 	dec := json.NewDecoder(bytes.NewReader(doc))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&statuses); err != nil {
@@ -91,7 +91,7 @@ func (all *Reports) UnmarshalJSON(doc []byte) error {
 	}
 	*all = make(Reports, 0, len(statuses))
 	for id, s := range statuses {
-		*all = append(*all, Report{Process: id, Other: cmp.Or(s, &api.ProcessStatus{})})
+		*all = append(*all, Report{Process: id, Other: cmp.Or(s, &api.ProcessReport{})})
 	}
 	all.Sort()
 	return nil

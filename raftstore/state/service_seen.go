@@ -1,0 +1,43 @@
+package state
+
+import (
+	"reflect"
+
+	"slipway/api"
+)
+
+// Seen returns what the node of a copy has noticed about it; nil for nothing.
+func (v *View) Seen(p *api.Process) *api.Seen {
+	if p.Kind != api.KindService {
+		return nil
+	}
+	if s, ok := v.Service(p.Key()); ok {
+		return s.Seen[p.ID]
+	}
+	return nil
+}
+
+// noteSeen stores that, and forgets it of the processes that the rack no longer has.
+func (c *change) noteSeen(p *api.Process, seen *api.Seen) {
+	if reflect.DeepEqual(seen, c.Seen(p)) || p.Kind != api.KindService {
+		return
+	}
+	s, err := c.service(p.Key())
+	if err != nil {
+		return // the service is gone
+	}
+	before := s.Seen
+	s.Seen = map[api.ProcessID]*api.Seen{}
+	for id, other := range before {
+		if _, ok := c.Process(id); ok && id != p.ID {
+			s.Seen[id] = other
+		}
+	}
+	if !seen.IsZero() {
+		s.Seen[p.ID] = seen
+	}
+	if len(s.Seen) == 0 {
+		s.Seen = nil
+	}
+	c.saveService(s)
+}

@@ -1,0 +1,74 @@
+package state
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"slipway/api"
+)
+
+// KeptStrays returns the strays that the node of a process which has ended still has.
+func (v *View) KeptStrays(p *api.Process, now time.Time) []api.Stray {
+	if p.Live() || p.Observed.State == api.StateLost || now.Sub(p.Observed.Finished) >= api.StraysKept {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(v.Seen(p).AllStrays()), func(s api.Stray) bool { return s.Lost != "" })
+}
+
+// beginRescue begins the restore of one path from what a process has left on its node.
+func (c *change) beginRescue(cmd BeginFileRestore) *api.Error {
+	from := *cmd.Rescue
+	p, ok := c.Process(from.Process)
+	if !ok || p.App != cmd.App ||
+		!slices.ContainsFunc(c.KeptStrays(p, c.at), func(s api.Stray) bool { return s.Path == from.Path }) {
+		return api.Errorf(api.CodeNotFound, "the rack does not keep %.200q of process %.40s; see: slipway status -a %s",
+			from.Path, from.Process, cmd.App)
+	}
+	r, inside, err := c.rescuedInto(p, cmd.Path)
+	if err != nil {
+		return err
+	}
+	if err := c.refusal(api.OpRestore, &r); err != nil {
+		return err
+	}
+	from.Node, from.Into = p.Node, inside
+	r.Restore = &api.Restore{Status: api.RestoreRunning, Author: c.actor, Course: c.newCourse(cmd.Suffix),
+		Into:  api.Generation{Number: r.Current.Number, Directory: "@" + cmd.Suffix, Created: c.at},
+		Files: &api.FileRestore{App: r.App, Volume: r.ID, Path: cmd.Path, Rescue: &from}}
+	c.saveVolume(r)
+	c.value = string(r.ID)
+	c.event("restore.started", r.App, r.Name(), fmt.Sprintf("%q of process %s", cmd.Path, p.ID))
+	return nil
+}
+
+// rescuedInto returns a copy of the record that has a path of the service of a process, and where it has it.
+func (c *change) rescuedInto(p *api.Process, at string) (r api.VolumeRecord, inside string, err *api.Error) {
+	if spec, ok := c.SpecFor(p.Key()); ok && at == path.Clean(at) {
+		volume, below, kept := spec.VolumeAt(at)
+		for _, known := range c.VolumesOf(spec.HomeIn(p.App)) {
+			dir := volume.Directory(known.Slot)
+			if kept && known.Slot == volumeSlot(spec, p.Slot) && slices.Contains(known.Current.Used, dir) &&
+				c.LossOf(known) == nil {
+				r, err = c.volume(p.App, known.ID)
+				return r, path.Join(dir, below), err
+			}
+		}
+	}
+	return r, "", api.Errorf(api.CodeConflict,
+		"%s has no volume in use at %.200q, so nothing was restored; add one and deploy, see: slipway status -a %s",
+		p.Service, at, p.App)
+}
+
+// forgetStray notes that a stray is in a volume now. from may be nil.
+func (c *change) forgetStray(from *api.Rescue) {
+	if from == nil {
+		return
+	}
+	if p, ok := c.Process(from.Process); ok && c.Seen(p) != nil {
+		seen := *c.Seen(p)
+		seen.Strays = slices.DeleteFunc(slices.Clone(seen.Strays), func(s api.Stray) bool { return s.Path == from.Path })
+		c.noteSeen(p, &seen)
+	}
+}
