@@ -17,6 +17,12 @@ type builder struct {
 	app  api.AppName
 }
 
+// plannedBuild is a build that a plan starts. slot means that it counts towards buildsMax.
+type plannedBuild struct {
+	builder
+	slot bool
+}
+
 func (r *run) builderOf(p *api.Process) builder {
 	if t := r.state.TeamOf(p.App); t != nil {
 		return builder{team: t.Name}
@@ -25,14 +31,24 @@ func (r *run) builderOf(p *api.Process) builder {
 }
 
 // buildersOn returns the builder of each build on a node, with those that this plan starts.
-func (r *run) buildersOn(node api.NodeID) []builder {
-	all := slices.Clone(r.builds[node])
+func (r *run) buildersOn(node api.NodeID) (all []builder) {
+	for _, b := range r.builds[node] {
+		if b.slot {
+			all = append(all, b.builder)
+		}
+	}
 	for p := range r.state.TransientOn(node) {
-		if p.Kind == api.KindBuild {
+		if p.Kind == api.KindBuild && !r.onlyCopies(p) {
 			all = append(all, r.builderOf(p))
 		}
 	}
 	return all
+}
+
+// onlyCopies reports whether the process of a build just copies images. That takes no slot.
+func (r *run) onlyCopies(p *api.Process) bool {
+	b, ok := r.state.Build(p.Build)
+	return ok && b.OnlyCopies()
 }
 
 // inTurns returns the pending processes with the builds among them in their order: first that of the builder with the
@@ -73,6 +89,7 @@ func (r *run) inTurns(pending []*api.Process) []*api.Process {
 // of the others: a build may take an hour, so turns alone would not help.
 func (r *run) busyBuilding(p *api.Process, node api.NodeID) string {
 	switch all := r.buildersOn(node); {
+	case r.onlyCopies(p):
 	case len(all) >= buildsMax:
 		return fmt.Sprintf("busy with %d builds", buildsMax)
 	case len(all) == buildsMax-1 && slices.Contains(all, r.builderOf(p)):
@@ -89,7 +106,7 @@ func (r *run) buildLacks(p *api.Process) string {
 	}
 	for _, all := range r.builds {
 		for _, b := range all {
-			if b == mine {
+			if b.builder == mine {
 				planned++
 			}
 		}

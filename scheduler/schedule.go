@@ -97,10 +97,10 @@ type run struct {
 	state    State
 	in       Input
 	cluster  *Cluster
-	builds   map[api.NodeID][]builder // started by this plan
-	victims  map[api.ProcessID]bool   // evicted by this plan
-	promised map[int32]bool           // nodes with room reserved for copies that wait
-	hasTasks map[int32]bool           // see runsTasks
+	builds   map[api.NodeID][]plannedBuild // started by this plan
+	victims  map[api.ProcessID]bool        // evicted by this plan
+	promised map[int32]bool                // nodes with room reserved for copies that wait
+	hasTasks map[int32]bool                // see runsTasks
 	// settled has the nodes where this plan places processes with volumes, by their home.
 	settled map[api.ServiceKey]api.NodeID
 	draft
@@ -303,9 +303,9 @@ func (r *run) pending(p *api.Process) {
 	}
 	if p.Kind == api.KindBuild {
 		if r.builds == nil {
-			r.builds = map[api.NodeID][]builder{}
+			r.builds = map[api.NodeID][]plannedBuild{}
 		}
-		r.builds[node] = append(r.builds[node], r.builderOf(p))
+		r.builds[node] = append(r.builds[node], plannedBuild{r.builderOf(p), !r.onlyCopies(p)})
 	}
 	r.plan.Assign = append(r.plan.Assign, api.Assign{Process: p.ID, Node: node, Grant: grant})
 }
