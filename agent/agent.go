@@ -20,6 +20,7 @@ import (
 	"slipway/agent/files"
 	"slipway/agent/fingerprint"
 	"slipway/agent/floating"
+	"slipway/agent/strays"
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
@@ -112,6 +113,7 @@ type Agent struct {
 	store  *store
 	engine *containers.Engine
 	files  *files.Node
+	strays *strayKeeper
 	now    func() time.Time
 	log    *slog.Logger
 
@@ -190,8 +192,9 @@ func New(cfg Config) (*Agent, error) {
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
 		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), dnsBlocked: make(chan bool, 1),
 	}
+	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
-		Pull: a.pull})
+		Pull: a.pull, Strays: a.strays.store})
 	a.meter = newMeter(cfg.Runtime, a.running)
 	a.meter.callers = a.callersOf
 	if cfg.Metrics != nil {
@@ -292,7 +295,7 @@ func (a *Agent) adoptOne(ctx context.Context, r record, there map[api.ProcessID]
 		a.engine.Adopt(&r.Assignment)
 	}
 	if l.Status.State.Ended() {
-		a.report(r.Assignment.Process, l.Status)
+		a.report(r.Assignment.Process, l.report())
 	} else {
 		a.log.Info("process adopted", "process", r.Assignment.Process, "state", l.Status.State.String())
 	}
@@ -336,7 +339,7 @@ func adopted(r record, there map[api.ProcessID]runtime.Container, now time.Time)
 // spawn starts the supervisor of a process.
 func (a *Agent) spawn(ctx context.Context, as api.Assignment, l Local) {
 	s := &supervisor{
-		id: as.Process, engine: a.engine, observe: a.cfg.Observer, build: a.cfg.Builder,
+		id: as.Process, engine: a.engine, observe: a.cfg.Observer, build: a.cfg.Builder, strays: a.strays,
 		save: a.store.save, report: a.report, recordAction: a.metrics.recordAction, log: a.log, now: a.now,
 		updates: make(chan assignmentUpdate, 1), exits: make(chan Exit, 1), stopReasons: make(chan string, 1),
 		kills: make(chan time.Time, 1), addresses: make(chan string, 1),
@@ -362,9 +365,9 @@ func (a *Agent) spawn(ctx context.Context, as api.Assignment, l Local) {
 }
 
 // report queues a status for the servers.
-func (a *Agent) report(id api.ProcessID, s api.ProcessStatus) {
+func (a *Agent) report(id api.ProcessID, s api.ProcessReport) {
 	a.mu.Lock()
-	a.states[id] = s
+	a.states[id] = s.ProcessStatus
 	a.mu.Unlock()
 	a.reports.add(id, s)
 }

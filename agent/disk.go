@@ -18,6 +18,8 @@ type Disks struct {
 	// Layer returns what a container has written to its own file system, which is in LayersDir; may be nil.
 	Layer     func(ctx context.Context, id api.ProcessID) (size api.Bytes, inodes int64, err error)
 	LayersDir string
+	// LayerDirs returns the directory of that, and those of the image; may be nil.
+	LayerDirs func(ctx context.Context, id api.ProcessID) (written string, image []string, err error)
 	// Team returns the team of an app, "" for none; may be nil.
 	Team func(api.AppName) api.TeamName
 }

@@ -91,6 +91,7 @@ func (n *Node) startFirewall(ctx context.Context) error {
 	for id, r := range records {
 		if port, err := n.network.Port(id); err == nil { // or else it has no network
 			processes[id] = firewall.Process{Port: port, Key: keyOf(&r.Assignment)}
+			n.locals.adopt(&r.Assignment, port.Addr)
 		}
 	}
 	if names, err := n.agent.store.names(); err == nil { // resolve logs the error

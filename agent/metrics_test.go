@@ -39,7 +39,7 @@ func TestMetrics(t *testing.T) {
 	withSupervisor(t, l, func(s *supervisor, status func() api.ProcessStatus) {
 		s.recordAction = a.metrics.recordAction
 		report := s.report
-		s.report = func(id api.ProcessID, st api.ProcessStatus) { report(id, st); a.report(id, st) }
+		s.report = func(id api.ProcessID, st api.ProcessReport) { report(id, st); a.report(id, st) }
 		if st := status(); st.State != api.StateRunning {
 			t.Fatalf("%+v", st)
 		}
@@ -51,12 +51,12 @@ func TestMetrics(t *testing.T) {
 			t.Fatalf("%+v", st)
 		}
 	})
-	a.report("ptwo", api.ProcessStatus{State: api.StateRunning})
+	a.report("ptwo", api.ProcessReport{ProcessStatus: api.ProcessStatus{State: api.StateRunning}})
 	a.metrics.recordProbe(api.ProbeResult{Kind: health.KindHealth})
 	a.metrics.recordProbe(api.ProbeResult{Kind: health.KindLiveness, Error: "refused"})
 	a.metrics.recordAction(ActPull, time.Second, api.Errorf(api.CodeNotFound, "no such image"))
 	a.assigned = map[api.ProcessID]api.Assignment{"ptwo": {Kind: api.KindService}, "pthree": {Kind: api.KindRun}}
-	a.report("pthree", api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy})
+	a.report("pthree", api.ProcessReport{ProcessStatus: api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy}})
 	for _, p := range a.running() {
 		if want := map[api.ProcessID]api.HealthState{"ptwo": api.HealthUnknown}[p.ID]; p.Health != want {
 			t.Errorf("process %s is %q, want %q", p.ID, p.Health, want)

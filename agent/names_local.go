@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"sync"
 
 	"slipway/agent/dns"
+	"slipway/agent/network"
 	"slipway/api"
 	"slipway/internal/durable"
 )
@@ -22,13 +24,19 @@ type localNames struct {
 	file    string
 	publish func(map[string][]netip.AddrPort)
 
+	// translate changes the addresses that a process calls; may be nil.
+	translate func(id api.ProcessID, t network.Translation, first bool) error
+	log       *slog.Logger
+
 	mu        sync.Mutex
+	callers   map[api.ProcessID]*caller
 	rack      map[string][]netip.AddrPort // nil until it is known
 	processes map[api.ProcessID]dns.Local
 }
 
 func openLocalNames(file string, publish func(map[string][]netip.AddrPort)) (*localNames, error) {
-	l := &localNames{file: file, publish: publish, processes: map[api.ProcessID]dns.Local{}}
+	l := &localNames{file: file, publish: publish, processes: map[api.ProcessID]dns.Local{},
+		callers: map[api.ProcessID]*caller{}}
 	doc, err := os.ReadFile(file)
 	if err == nil {
 		err = json.Unmarshal(doc, &l.processes)
@@ -44,17 +52,34 @@ func (l *localNames) setRack(names map[string][]netip.AddrPort) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.rack = names
+	l.steadyAll()
 	l.publish(dns.WithLocals(names, slices.Collect(maps.Values(l.processes))))
 }
 
-// add returns when DNS knows a process that is about to start.
-func (l *localNames) add(a *api.Assignment, addr netip.Addr) error {
+// localOf returns what DNS must know of a process.
+func localOf(a *api.Assignment, addr netip.Addr) dns.Local {
 	own := dns.Local{Addr: addr, Resolves: a.Spec.DNS != nil && len(a.Spec.DNS.Nameservers) > 0}
 	if a.Spec.Resource == "" && (a.Kind == api.KindService || a.Run != nil && a.Run.Hook == api.HookOnce) {
 		for _, name := range append([]string{string(a.Service)}, a.Spec.Aliases...) {
 			own.Names = append(own.Names, name+"."+string(a.App))
 		}
 	}
+	return own
+}
+
+// adopt takes over a process of the last agent, before the names of the rack are known.
+func (l *localNames) adopt(a *api.Assignment, addr netip.Addr) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.processes[a.Process] = localOf(a, addr)
+	if c := callerOf(a); c != nil {
+		l.callers[a.Process] = c
+	}
+}
+
+// add returns when DNS knows a process that is about to start.
+func (l *localNames) add(a *api.Assignment, addr netip.Addr) error {
+	own := localOf(a, addr)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	changed := own.Resolves
@@ -62,9 +87,14 @@ func (l *localNames) add(a *api.Assignment, addr netip.Addr) error {
 		if old.Addr == addr { // it has ended
 			changed = changed || old.Resolves
 			delete(l.processes, id)
+			delete(l.callers, id)
 		}
 	}
 	l.processes[a.Process] = own
+	if c := callerOf(a); c != nil {
+		l.callers[a.Process] = c
+		l.steady(a.Process, steadyOf(l.rack, a.App), true)
+	}
 	if l.rack != nil {
 		l.publish(dns.WithLocals(l.rack, slices.Collect(maps.Values(l.processes))))
 	}
@@ -80,6 +110,7 @@ func (l *localNames) remove(id api.ProcessID) error {
 	defer l.mu.Unlock()
 	old := l.processes[id]
 	delete(l.processes, id)
+	delete(l.callers, id)
 	if !old.Resolves {
 		return nil
 	}

@@ -48,6 +48,7 @@ func (a Action) String() string { return actionNames[a] }
 // facts, Next derives the status.
 type Local struct {
 	Status api.ProcessStatus `json:"status"`
+	Seen   *api.Seen         `json:"seen,omitempty"`
 	// Image: unpacked. Container: record, network and volumes exist. Task: the main process
 	// was started.
 	Image     bool `json:"image,omitempty"`
@@ -282,4 +283,9 @@ func limit(want *api.Assignment, l Local) time.Time {
 		return time.Time{}
 	}
 	return l.Status.Started.Add(want.Run.Timeout)
+}
+
+// report returns what the servers are told.
+func (l *Local) report() api.ProcessReport {
+	return api.ProcessReport{ProcessStatus: l.Status, Seen: l.Seen}
 }

@@ -79,6 +79,8 @@ type Layers interface {
 	LayersDir(ctx context.Context) (string, error)
 	// LayerUsage returns what a container has written to its own file system.
 	LayerUsage(ctx context.Context, id api.ProcessID) (size api.Bytes, inodes int64, err error)
+	// LayerDirs returns the directory that has this, and those of its image.
+	LayerDirs(ctx context.Context, id api.ProcessID) (written string, image []string, err error)
 }
 
 // disks returns how to measure the disks of a node. Its volumes, its builds and its engine may each have their own.
@@ -90,6 +92,7 @@ func (o *Options) disks(ctx context.Context) (d Disks) {
 			o.Log.Warn("the disk of images is not measured", "err", err)
 		}
 		dirs, d.Layer, d.LayersDir = append(dirs, dir), o.Layers.LayerUsage, dir
+		d.LayerDirs = o.Layers.LayerDirs
 	}
 	d.Fullest = func(before api.DiskLevel) (*api.Disk, error) { return fullest(dirs, before) }
 	return d
@@ -149,6 +152,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	if n.locals, err = openLocalNames(filepath.Join(o.Dir, "resolvers.json"), n.answerNames); err != nil {
 		return nil, err
 	}
+	n.locals.translate, n.locals.log = n.network.Translate, o.Log
 	if n.logs, err = logs.Open(filepath.Join(o.Dir, "logs")); err != nil {
 		return nil, err
 	}
@@ -217,6 +221,9 @@ func (n *Node) collect(ctx context.Context, known map[api.ProcessID]bool) {
 	n.logs.Collect(known, time.Now(), n.agent.log)
 	if err := n.agent.engine.Collect(ctx, known); err != nil {
 		n.agent.log.Warn("directories not collected", "err", err)
+	}
+	if err := n.agent.strays.store.Collect(time.Now()); err != nil {
+		n.agent.log.Warn("strays not collected", "err", err)
 	}
 }
 

@@ -52,8 +52,9 @@ func (w *processObserver) Watch(
 		wg.Go(func() { w.scrapeMetrics(ctx, a, addr) })
 	}
 	if in, ok := w.container(ctx, a); ok {
+		ports := w.watchPorts(ctx, &wg, a, addr, report)
 		health.Watch(ctx, &a.Spec, in, addr, started, w.recordProbe, func(v health.Status) {
-			report(HealthStatus{Health: v.Health, Probe: v.Probe, StopReason: v.StopReason})
+			ports(HealthStatus{Health: v.Health, Probe: v.Probe, StopReason: v.StopReason})
 		})
 	}
 	wg.Wait()

@@ -13,22 +13,22 @@ type reports struct {
 
 	mu             sync.Mutex
 	seq            uint64
-	pending        map[api.ProcessID]api.ProcessStatus // to send
+	pending        map[api.ProcessID]api.ProcessReport // to send
 	unacknowledged map[api.ProcessID]sentStatus        // sent, not acknowledged
 }
 
 type sentStatus struct {
 	seq    uint64
-	status api.ProcessStatus
+	status api.ProcessReport
 }
 
 func newReports() *reports {
-	return &reports{wake: make(chan struct{}, 1), pending: map[api.ProcessID]api.ProcessStatus{},
+	return &reports{wake: make(chan struct{}, 1), pending: map[api.ProcessID]api.ProcessReport{},
 		unacknowledged: map[api.ProcessID]sentStatus{}}
 }
 
 // add queues a status, in place of an older one of the same process.
-func (r *reports) add(id api.ProcessID, s api.ProcessStatus) {
+func (r *reports) add(id api.ProcessID, s api.ProcessReport) {
 	r.mu.Lock()
 	r.pending[id] = s
 	r.mu.Unlock()
@@ -39,7 +39,7 @@ func (r *reports) add(id api.ProcessID, s api.ProcessStatus) {
 }
 
 // take returns the statuses to send and their sequence number.
-func (r *reports) take() (uint64, map[api.ProcessID]api.ProcessStatus) {
+func (r *reports) take() (uint64, map[api.ProcessID]api.ProcessReport) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.pending) == 0 {
@@ -47,7 +47,7 @@ func (r *reports) take() (uint64, map[api.ProcessID]api.ProcessStatus) {
 	}
 	r.seq++
 	batch := r.pending
-	r.pending = map[api.ProcessID]api.ProcessStatus{}
+	r.pending = map[api.ProcessID]api.ProcessReport{}
 	for id, s := range batch {
 		r.unacknowledged[id] = sentStatus{seq: r.seq, status: s}
 	}

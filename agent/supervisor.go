@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/agent/containers"
+	"slipway/agent/health"
 	"slipway/api"
 	"slipway/runtime"
 )
@@ -62,6 +63,8 @@ type HealthStatus struct {
 	Probe  *api.ProbeResult // the last failing probe, nil when none fails
 	// StopReason says why the process must end, for example a failed liveness or startup check.
 	StopReason string
+	// Ports is what was found out about the ports of the process.
+	Ports health.Ports
 }
 
 // Evidence explains a failure.
@@ -77,8 +80,9 @@ type supervisor struct {
 	engine       engine
 	observe      observer
 	build        builder
+	strays       *strayKeeper
 	save         func(api.ProcessID, *api.Assignment, Local) error // returns when the data is durable
-	report       func(api.ProcessID, api.ProcessStatus)
+	report       func(api.ProcessID, api.ProcessReport)
 	recordAction func(act Action, took time.Duration, err error) // records metrics; may be nil
 	log          *slog.Logger
 	now          func() time.Time
@@ -118,12 +122,14 @@ type loopState struct {
 	*supervisor
 	want          *api.Assignment
 	local         Local
-	reported      api.ProcessStatus
+	reported      api.ProcessReport
 	acting        Action // in progress; ActNone when idle
 	cancelAction  context.CancelFunc
 	unwatch       context.CancelFunc // nil while no probes run
 	results       chan actionResult
 	healthUpdates chan HealthStatus
+	unsearch      context.CancelFunc // nil while nobody looks for strays
+	strayUpdates  chan []api.Stray
 	wg            sync.WaitGroup
 }
 
@@ -132,7 +138,7 @@ type loopState struct {
 func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) {
 	ctx, stop := context.WithCancel(ctx)
 	f := &loopState{supervisor: s, want: a, local: l, results: make(chan actionResult, 1),
-		healthUpdates: make(chan HealthStatus, 1)}
+		healthUpdates: make(chan HealthStatus, 1), strayUpdates: make(chan []api.Stray, 1)}
 	defer f.wg.Wait()
 	defer stop()
 	timer := time.NewTimer(0)
@@ -140,12 +146,13 @@ func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) {
 	for {
 		act, next, wake := Next(f.want, f.local, s.now())
 		f.watch(ctx) // first, because saveAndReport waits for the disk
+		f.search(ctx)
 		if act == ActCreate || act == ActBuild {
 			f.begin(ctx, act) // first too: an agent that does not know a container removes it
 		}
-		if !reflect.DeepEqual(next, f.local) || !reflect.DeepEqual(next.Status, f.reported) {
+		if !reflect.DeepEqual(next, f.local) || !reflect.DeepEqual(next.report(), f.reported) {
 			f.local = s.saveAndReport(ctx, f.want, f.local, next)
-			f.reported = f.local.Status
+			f.reported = f.local.report()
 		}
 		if act == ActForget {
 			return
@@ -171,6 +178,10 @@ func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) {
 			f.local = s.recordKill(f.want, f.local, at)
 		case found := <-f.healthUpdates:
 			f.local = s.recordHealth(ctx, f.want, f.local, found)
+		case found := <-f.strayUpdates:
+			if f.local.Exit == nil {
+				f.local.Seen = seenWith(f.local.Seen, func(seen *api.Seen) { seen.Strays = found })
+			}
 		case r := <-f.results:
 			f.cancelAction()
 			f.acting = ActNone
@@ -185,7 +196,7 @@ func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) {
 func (f *loopState) announce(addr string) {
 	if status := f.local.Status; status.State == api.StateStarting && !f.local.Container {
 		status.Addr = addr
-		f.report(f.id, status)
+		f.report(f.id, api.ProcessReport{ProcessStatus: status})
 	}
 }
 
@@ -228,6 +239,22 @@ func (f *loopState) watch(ctx context.Context) {
 	case !running && f.unwatch != nil:
 		f.unwatch()
 		f.unwatch = nil
+	}
+}
+
+// search looks for strays while the main process runs.
+func (f *loopState) search(ctx context.Context) {
+	switch wanted := f.local.Exit == nil && f.strays.concerns(f.want, &f.local.Status); {
+	case wanted && f.unsearch == nil:
+		searchCtx, cancel := context.WithCancel(ctx)
+		f.unsearch = cancel
+		a, status := f.want, f.local.report()
+		f.wg.Go(func() {
+			f.strays.watch(searchCtx, a, status, func(found []api.Stray) { keepNewest(f.strayUpdates, found) })
+		})
+	case !wanted && f.unsearch != nil:
+		f.unsearch()
+		f.unsearch = nil
 	}
 }
 
@@ -289,6 +316,10 @@ func (s *supervisor) saveAndReport(ctx context.Context, a *api.Assignment, old, 
 		if len(ev.Sockets) > 0 {
 			l.Status.Sockets = api.TextsOf(ev.Sockets)
 		}
+		if s.strays.concerns(a, &l.Status) {
+			kept := s.strays.keep(context.WithoutCancel(ctx), a, new(l.report()))
+			l.Seen = seenWith(nil, func(seen *api.Seen) { seen.Strays = kept })
+		}
 	}
 	if old.Status.State != l.Status.State {
 		s.log.Info("process moved", "process", s.id, "app", a.App, "service", a.Service, "state", l.Status.State.String())
@@ -297,12 +328,12 @@ func (s *supervisor) saveAndReport(ctx context.Context, a *api.Assignment, old, 
 		}
 	}
 	if old.Status.State == l.Status.State {
-		s.report(s.id, l.Status) // same state: the report need not wait for the disk
+		s.report(s.id, l.report()) // same state: the report need not wait for the disk
 		s.saveLocal(a, l)
 		return l
 	}
 	s.saveLocal(a, l)
-	s.report(s.id, l.Status)
+	s.report(s.id, l.report())
 	return l
 }
 
@@ -457,6 +488,7 @@ func (s *supervisor) recordHealth(ctx context.Context, a *api.Assignment, l Loca
 	}
 	changed := l.Status.Health != f.Health
 	l.Status.Health, l.Status.Probe = f.Health, f.Probe
+	l.Seen = seenWith(l.Seen, func(seen *api.Seen) { seen.NotHTTP, seen.Web = f.Ports.NotHTTP, f.Ports.Web })
 	if f.Health == api.HealthHealthy && l.Status.Healthy.IsZero() {
 		if err := s.engine.Ready(a); err != nil { // the servers will know, and that protects the data too
 			s.log.Error("first start not recorded", "process", s.id, "err", err)

@@ -140,7 +140,8 @@ func withSupervisorFrom(t *testing.T, l *stubEngine, known Local, test func(s *s
 				}
 				return nil
 			},
-			report: func(_ api.ProcessID, st api.ProcessStatus) {
+			report: func(_ api.ProcessID, r api.ProcessReport) {
+				st := r.ProcessStatus
 				mu.Lock()
 				defer mu.Unlock()
 				if !last.State.CanMove(st.State) {
@@ -405,7 +406,7 @@ func TestPullIsTriedAgainUnlessItCannotHelp(t *testing.T) {
 
 func TestReportsSurviveASession(t *testing.T) {
 	r := newReports()
-	r.add("pone", api.ProcessStatus{State: api.StateRunning})
+	r.add("pone", api.ProcessReport{})
 	seq, batch := r.take()
 	if len(batch) != 1 {
 		t.Fatalf("took %v", batch)

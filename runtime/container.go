@@ -77,6 +77,8 @@ type Spec struct {
 	Command    []string
 	// Env is added to the image's variables and takes precedence, as NAME=value.
 	Env []string
+	// Defaults are variables that the image may replace.
+	Defaults []string
 	// User overrides the image's: "name", "uid", "name:group", "uid:gid". Empty keeps it.
 	User string
 	// Group overrides the group of that user, as "name" or "gid", and is then its only group. Empty keeps the groups.

@@ -43,7 +43,7 @@ func CheckID(id api.ProcessID) error {
 func (s *Spec) Resolve(image ImageInfo) (Command, error) {
 	c := Command{
 		Args: s.arguments(image), User: s.User, WorkDir: s.WorkDir,
-		Env: MergeEnv([]string{"PATH=" + PathDefault}, image.Env, s.Env),
+		Env: MergeEnv([]string{"PATH=" + PathDefault}, s.Defaults, image.Env, s.Env),
 	}
 	if c.User == "" {
 		c.User = image.User

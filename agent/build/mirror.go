@@ -37,7 +37,7 @@ func (b *Builder) mirror(ctx context.Context, job *Job, image string) (api.Image
 	out, err := copyImage(ctx, job, image, b.rack.Transport, externalTransport{upstream, job.Build.Registries})
 	if err != nil {
 		err = mirrorError(ctx, what, err)
-		if api.CodeOf(err) != api.CodeUnavailable {
+		if api.CodeOf(err) != api.CodeUnavailable || job.Build.Options.Update != "" { // which must not seem to find nothing
 			return out, err
 		}
 		earlier, e := earlierCopy(ctx, job, image, b.rack.Transport)

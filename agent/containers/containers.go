@@ -15,6 +15,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -62,6 +63,7 @@ type Engine struct {
 	reservations *reservations
 	starts       starts
 	nfs          mounter
+	seeding      sync.Mutex // several services may share a new volume
 }
 
 // New returns the engine of a node.
@@ -185,6 +187,9 @@ func (c *Engine) mounts(ctx context.Context, a *api.Assignment) (out []runtime.M
 	for _, v := range a.Spec.Volumes {
 		if a.Run != nil && !v.Memory && (!v.Kept() || !a.Spec.LendsVolumes()) {
 			continue
+		}
+		if err := c.seed(ctx, a, v); err != nil {
+			return nil, fmt.Errorf("first files of volume %s of service %s: %w", v.Name, a.Service, err)
 		}
 		m, err := c.mount(a, v)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/configs"
+	"slipway/internal/durable"
 	"slipway/runtime"
 )
 
@@ -83,20 +84,25 @@ func (c *Engine) unpack(ctx context.Context, a *api.Assignment, f api.File) (str
 	if _, err := os.Lstat(whole); err == nil {
 		return whole, nil
 	}
-	if err := errors.Join(os.MkdirAll(filepath.Dir(dir), 0o711), os.RemoveAll(part), os.Mkdir(part, 0o700)); err != nil {
-		return "", err
-	}
-	ctx, cancel := context.WithTimeout(ctx, fetchMax)
-	defer cancel()
-	archive, err := c.Fetch(ctx, string(a.App)+"@"+f.Image)
-	if err != nil {
-		return "", err
-	}
-	defer archive.Close()
-	if err := configs.Unpack(archive, part, f.Writable); err != nil {
+	if err := c.fetchConfig(ctx, a.App, f, part); err != nil {
 		return "", err
 	}
 	return whole, os.Rename(part, dir)
+}
+
+// fetchConfig writes the files of a config into a directory, which it makes anew.
+func (c *Engine) fetchConfig(ctx context.Context, app api.AppName, f api.File, dir string) error {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(dir), 0o711), os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchMax)
+	defer cancel()
+	archive, err := c.Fetch(ctx, string(app)+"@"+f.Image)
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	return configs.Unpack(archive, dir, f.Writable)
 }
 
 // makeMountPoints creates the places for what a container mounts below a config. The engine cannot, because the config
@@ -126,4 +132,41 @@ func makeMountPoints(config runtime.Mount, s *runtime.Spec) error {
 		err = errors.Join(err, create(f.Path, true))
 	}
 	return err
+}
+
+// seed creates a volume with the files that it starts with, if it has some and does not exist. It appears whole. Each
+// user may change them, since the services that share it may run as different ones.
+func (c *Engine) seed(ctx context.Context, a *api.Assignment, v api.Volume) error {
+	dir := c.pathOf(a, v)
+	if v.Seed == "" || exists(dir) {
+		return nil
+	}
+	c.seeding.Lock()
+	defer c.seeding.Unlock()
+	if exists(dir) {
+		return nil
+	}
+	part := dir + "@seed" // no volume has such a name
+	defer os.RemoveAll(part)
+	if err := c.fetchConfig(ctx, a.App, api.File{Image: v.Seed, Writable: true}, part); err != nil {
+		return err
+	}
+	err := filepath.WalkDir(part, func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		info, err := f.Stat()
+		if err == nil && !d.IsDir() {
+			err = f.Chmod(info.Mode() | 0o666)
+		}
+		return errors.Join(err, f.Sync(), f.Close())
+	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(filepath.Join(part, configs.Root), dir), durable.SyncDir(filepath.Dir(dir)))
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"syscall"
 
 	"slipway/api"
@@ -20,6 +22,9 @@ func setProcess(s *runtime.Spec, a *api.Assignment) {
 	if spec.OwnEntrypoint {
 		s.Entrypoint = append([]string{}, a.Moments[api.MomentEntrypoint]...)
 	}
+	if spec.Docker != "" {
+		s.Defaults, s.Env = dockerEnvironment(a)
+	}
 	if u := spec.Security.RunAsUser; u != nil {
 		s.User = fmt.Sprint(*u)
 	}
@@ -33,6 +38,19 @@ func setProcess(s *runtime.Spec, a *api.Assignment) {
 	case spec.TTY:
 		s.TTY, s.Size = true, terminalSize
 	}
+}
+
+// dockerEnvironment returns the variables of a process that runs as under Docker. Those that its image may replace are
+// HOSTNAME, and what the rack adds by itself: an image may well have its own APP or RELEASE.
+func dockerEnvironment(a *api.Assignment) (defaults, own []string) {
+	weak, strong := map[string]string{"HOSTNAME": cmp.Or(a.Spec.Hostname, string(a.Process))}, maps.Clone(a.Env)
+	for _, name := range []string{"APP", "RACK", "RELEASE", "SERVICE", "BUILD", "PROCESS", "PORT"} {
+		if value, ok := strong[name]; ok && !slices.Contains(a.Spec.Environment, name) {
+			weak[name] = value
+			delete(strong, name)
+		}
+	}
+	return environ(weak), environ(strong)
 }
 
 // StopSignal returns the stop signal of the manifest, or else of the image. Databases shut down at once with it, while

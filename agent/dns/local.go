@@ -19,12 +19,15 @@ type Local struct {
 	Names []string `json:"names,omitempty"`
 	// Resolves means that it has name servers of its own for what is not the rack's.
 	Resolves bool `json:"resolves,omitempty"`
+	// Steady is its app, if it reaches the services of that at their steady addresses.
+	Steady api.AppName `json:"-"`
 }
 
 // These keys among the names carry Locals. They have no dots, so a secondary that does not know them ignores them.
 const (
-	ownPrefix   = "own/"
-	resolvesKey = "resolves"
+	ownPrefix     = "own/"
+	callersPrefix = "callers/"
+	resolvesKey   = "resolves"
 )
 
 // WithLocals returns the names of a rack for Set, with the processes of this node. It does not change them.
@@ -36,6 +39,9 @@ func WithLocals(names map[string][]netip.AddrPort, locals []Local) map[string][]
 		for _, name := range l.Names {
 			key := ownPrefix + strings.ReplaceAll(strings.ToLower(name), ".", "/")
 			all[key] = append(all[key], at)
+		}
+		if l.Steady != "" {
+			all[callersPrefix+string(l.Steady)] = append(all[callersPrefix+string(l.Steady)], at)
 		}
 		if l.Resolves {
 			all[resolvesKey] = append(all[resolvesKey], at)
@@ -50,6 +56,10 @@ func (t *table) addOther(key string, endpoints []netip.AddrPort) {
 		t.aliases[name] = ipsOf(endpoints)
 	} else if name, ok := strings.CutPrefix(key, ownPrefix); ok {
 		t.own[strings.ReplaceAll(name, "/", ".")] = ipsOf(endpoints)
+	} else if app, ok := strings.CutPrefix(key, callersPrefix); ok {
+		for _, at := range endpoints {
+			t.callers[at.Addr()] = app
+		}
 	} else if key == resolvesKey {
 		t.resolves = ipsOf(endpoints)
 	}
@@ -83,7 +93,10 @@ func (t *table) addressesFor(name string, asker netip.Addr) []net.IP {
 		ips = t.addresses(name)
 	}
 	own := net.IP(asker.AsSlice())
-	if slices.ContainsFunc(t.own[name], own.Equal) && !slices.ContainsFunc(ips, own.Equal) {
+	switch {
+	case !slices.ContainsFunc(t.own[name], own.Equal):
+		return t.steadyFor(name, ips, asker)
+	case !slices.ContainsFunc(ips, own.Equal):
 		return append(slices.Clip(ips), own)
 	}
 	return ips

@@ -186,13 +186,15 @@ func (s *Server) answer(q *dns.Msg, asker netip.Addr) *dns.Msg {
 	name := strings.ToLower(q.Question[0].Name)
 	t := s.table.Load()
 	if addr, ok := reversed(name); ok {
-		return s.reverse(q, t, addr)
+		return s.reverse(q, t, t.behind(addr, asker))
 	}
 	below := name == s.zone || strings.HasSuffix(name, "."+s.zone)
 	key := strings.TrimSuffix(strings.TrimSuffix(name, s.zone), ".")
-	switch {
+	switch own := t.inAppOf(key, asker); {
 	case t == nil && below:
 		return reply(q, dns.RcodeServerFailure)
+	case own != "" && !below:
+		key = own
 	case !below && (t == nil || !t.has(key) || public(name)):
 		return nil
 	case below && t.addressesFor(key, asker) == nil:

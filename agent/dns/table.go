@@ -16,6 +16,8 @@ type table struct {
 	// own and resolves have the processes of this node, see Local.
 	own      map[string][]net.IP
 	resolves []net.IP
+	callers  map[netip.Addr]string      // the app of each that has steady addresses
+	steady   map[string][]steadyService // by app
 }
 
 // port is a port on which a process listens.
@@ -29,7 +31,9 @@ type port struct {
 // a newer server may send more than this node supports.
 func newTable(names map[string][]netip.AddrPort) *table {
 	t := &table{hosts: make(map[string][]net.IP, len(names)), ports: map[string][]port{}, parents: map[string]bool{},
-		owners: map[netip.Addr]string{}, aliases: map[string][]net.IP{}, own: map[string][]net.IP{}}
+		owners: map[netip.Addr]string{}, aliases: map[string][]net.IP{}, own: map[string][]net.IP{},
+		callers: map[netip.Addr]string{}, steady: map[string][]steadyService{}}
+	t.addSteady(names)
 	for name, endpoints := range names {
 		service, app, ok := strings.Cut(name, ".")
 		if !ok {

@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"slipway/agent/strays"
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/filetree"
@@ -32,7 +33,8 @@ type Config struct {
 	// Users returns the processes that have a directory as a volume, and have not ended.
 	Users func(volume string) []api.ProcessID
 	// Pull makes sure that an image is on the node.
-	Pull func(ctx context.Context, image api.Image) error
+	Pull   func(ctx context.Context, image api.Image) error
+	Strays strays.Store
 	// FreezeMax is how long processes are frozen at most; 0 means ten seconds.
 	FreezeMax time.Duration
 }
@@ -114,7 +116,7 @@ func (n *Node) Serve(ctx context.Context, open *pb.Open, frames filetree.Frames)
 // check returns the function that does a job, if its request is valid.
 func (j *job) check() (func(context.Context) error, error) {
 	valid := filetree.ValidPath(j.Directory) && strings.Count(j.Directory, "/") == 1 &&
-		(j.Job != filetree.Replace || filetree.ValidPath(j.Path))
+		(j.Job != filetree.Replace && j.Job != filetree.Rescue || filetree.ValidPath(j.Path))
 	for _, name := range j.Volumes {
 		valid = valid && filetree.ValidPath(name) && !strings.Contains(name, "/")
 	}
@@ -124,6 +126,8 @@ func (j *job) check() (func(context.Context) error, error) {
 	switch j.Job {
 	case filetree.Backup:
 		return j.backUp, j.expectVolumes()
+	case filetree.Rescue:
+		return j.rescue, nil
 	case filetree.Send:
 		return j.send, j.expectVolumes()
 	case filetree.Replace:

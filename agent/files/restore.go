@@ -196,7 +196,7 @@ func (j *job) replace(ctx context.Context) error {
 		err = j.awaitUnused(ctx)
 	}
 	if err == nil {
-		err = j.exchange(staged, j.swapWithCompanions)
+		err = j.exchange(staged, j.put)
 	}
 	if err != nil {
 		return err

@@ -77,11 +77,13 @@ func (n numbers) ofTeam(team api.TeamName) uint32 { return n.of(api.AppName("tea
 type rule struct {
 	app, team        uint32 // team is 0 for none
 	closed, confined bool
+	offline          bool
 	callers          []uint32
 }
 
 func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) rule {
 	r := rule{app: n.of(k.App), closed: p.ClosedBy(k) != isolation.None, confined: p.Apps[k.App].Confined}
+	r.offline = p.Apps[k.App].Offline
 	if r.closed || r.confined {
 		for _, app := range p.Callers(k) {
 			r.callers = append(r.callers, n.of(app))
@@ -101,7 +103,7 @@ func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) rule {
 
 func (r rule) equal(o rule) bool {
 	return r.app == o.app && r.closed == o.closed && r.confined == o.confined && r.team == o.team &&
-		slices.Equal(r.callers, o.callers)
+		r.offline == o.offline && slices.Equal(r.callers, o.callers)
 }
 
 // elements returns those of a process with the rule.
@@ -115,6 +117,9 @@ func (r rule) elements(a netip.Addr) (all []element) {
 	}
 	if r.confined {
 		all = append(all, element{set: setConfined, addr: a})
+	}
+	if r.offline {
+		all = append(all, element{set: setOffline, addr: a})
 	}
 	for _, app := range r.callers {
 		all = append(all, element{set: setMay, addr: a, number: app})

@@ -16,7 +16,8 @@ const (
 	mapTeams    = "teams"    // those of the apps of teams, each with the number of its team
 	setClosed   = "closed"   // those of closed services
 	setConfined = "confined" // those of confined apps
-	setMay      = "may"      // the number of an app or a team, with a process that it may call in spite of these two
+	setOffline  = "offline"  // those of apps that reach nothing outside
+	setMay      = "may"      // the number of an app or a team, with a process that it may call although it is closed or confined
 	setNodes    = "nodes"
 	setAway     = "away"
 	setStamp    = "stamp" // changes with each write, so that an old copy of the table is noticed
@@ -38,6 +39,7 @@ func script(table, bridge string, t *isolation.Table) string {
 		first = `ct direction reply accept
 		ct state related accept`
 		guard = `ct status dnat ip saddr @nodes ip daddr @closed goto end
+		ip saddr @offline ip daddr != NETWORK goto end
 		ct state new ip daddr @away goto end
 		iifname BRIDGE oifname BRIDGE ip daddr != @known goto end
 		ip daddr != NETWORK tcp dport 2049 meta mark set ip saddr map @teams meta mark set 0 goto end`
@@ -64,6 +66,7 @@ table ip TABLE {
 	map teams { type ipv4_addr : mark; }
 	set closed { type ipv4_addr; }
 	set confined { type ipv4_addr; }
+	set offline { type ipv4_addr; }
 	set may { type mark . ipv4_addr; }
 	set nodes { type ipv4_addr; }
 	set away { type ipv4_addr; }

@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/containernetworking/plugins/pkg/ns"
+	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
@@ -27,10 +29,35 @@ func (n *Network) Reset(peers []netip.AddrPort) error {
 			continue // its process is being created or removed
 		}
 		err = errors.Join(err, inside.Do(func(ns.NetNS) error {
-			return errors.Join(resetSockets(unix.AF_INET, peers), resetSockets(unix.AF_INET6, peers))
+			gone := connectionsTo(peers)
+			return errors.Join(resetSockets(unix.AF_INET, gone), resetSockets(unix.AF_INET6, gone))
 		}), inside.Close())
 	}
 	return err
+}
+
+// connectionsTo returns a function that reports whether a socket leads to one of some addresses, in the network
+// namespace of the thread. It may do so through a steady address, which leads to another process for new sockets.
+func connectionsTo(peers []netip.AddrPort) func(socketRequest) bool {
+	type ends struct {
+		port uint16
+		peer netip.AddrPort
+	}
+	translated := sync.OnceValue(func() map[ends]bool {
+		all := map[ends]bool{}
+		flows, _ := netlink.ConntrackTableList(netlink.ConntrackTable, unix.AF_INET) // none without a translation
+		for _, f := range flows {
+			if slices.Contains(peers, netip.AddrPortFrom(addrOf(f.Reverse.SrcIP), f.Reverse.SrcPort)) {
+				all[ends{f.Forward.SrcPort, netip.AddrPortFrom(addrOf(f.Forward.DstIP), f.Forward.DstPort)}] = true
+			}
+		}
+		return all
+	})
+	return func(s socketRequest) bool {
+		samePort := func(p netip.AddrPort) bool { return p.Port() == s.peer().Port() }
+		return slices.Contains(peers, s.peer()) ||
+			slices.ContainsFunc(peers, samePort) && translated()[ends{binary.BigEndian.Uint16(s.id[:2]), s.peer()}]
+	}
 }
 
 // socketRequest is struct inet_diag_req_v2 of sock_diag(7), for TCP sockets in every state.
@@ -59,8 +86,8 @@ func (r socketRequest) peer() netip.AddrPort {
 	return netip.AddrPortFrom(addr, binary.BigEndian.Uint16(r.id[2:4]))
 }
 
-// resetSockets ends the connections to some addresses, in the network namespace of the thread.
-func resetSockets(family uint8, peers []netip.AddrPort) error {
+// resetSockets ends some connections, in the network namespace of the thread.
+func resetSockets(family uint8, gone func(socketRequest) bool) error {
 	list := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
 	list.AddData(socketRequest{family: family})
 	sockets, err := list.Execute(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY)
@@ -69,7 +96,7 @@ func resetSockets(family uint8, peers []netip.AddrPort) error {
 			continue
 		}
 		one := socketRequest{family, [socketIDSize]byte(socket[4:])}
-		if !slices.Contains(peers, one.peer()) {
+		if !gone(one) {
 			continue
 		}
 		destroy := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)

@@ -21,6 +21,8 @@ const (
 	// Backup: the leader sends the compressed list of the last backup, or no data. The agent sends a note and then data
 	// for each pack, and last for the list.
 	Backup Job = "backup"
+	// Rescue is Backup for a stray of a process, as if it were Path in a volume.
+	Rescue Job = "rescue"
 	// Restore: the leader sends a stream. The agent writes the directory, compares it, makes it durable, and answers.
 	Restore Job = "restore"
 	// Prove is Restore into a directory that is removed afterwards.
@@ -49,6 +51,10 @@ type Request struct {
 	// Packs are those that the vault has, with their sizes.
 	Packs map[PackID]api.Bytes `json:"packs,omitempty"`
 	Path  string               `json:"path,omitempty"`
+	// Stray is where the process had what Rescue sends as Path. Its Directory is APP/PROCESS.
+	Stray string `json:"stray,omitempty"`
+	// Merge lets Replace add the files of a directory to those that are there.
+	Merge bool `json:"merge,omitempty"`
 }
 
 // Note is what one side says between data.

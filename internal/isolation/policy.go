@@ -24,6 +24,8 @@ type App struct {
 	// Closed and Confined are those of api.App.
 	Closed   bool `json:"closed,omitempty"`
 	Confined bool `json:"confined,omitempty"`
+	// Offline means that it reaches nothing outside the rack either.
+	Offline bool `json:"offline,omitempty"`
 	// Team is that of api.App. Series is what its quota allows; nodes get it here, and it decides no call.
 	Team   api.TeamName `json:"team,omitempty"`
 	Series int          `json:"series,omitempty"`

@@ -3,6 +3,7 @@ package containerd
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"slipway/api"
 )
@@ -27,4 +28,26 @@ func (e *Engine) LayerUsage(ctx context.Context, id api.ProcessID) (size api.Byt
 		return 0, 0, fmt.Errorf("size of container %s: %w", id, classify(err))
 	}
 	return api.Bytes(u.Size), u.Inodes, nil
+}
+
+// LayerDirs returns the directory with what a container has written to its own file system, and those of its image.
+func (e *Engine) LayerDirs(ctx context.Context, id api.ProcessID) (written string, image []string, err error) {
+	mounts, err := e.client.SnapshotService(snapshotter).Mounts(ctx, string(id))
+	if err != nil {
+		return "", nil, fmt.Errorf("files of container %s: %w", id, classify(err))
+	}
+	for _, m := range mounts {
+		for _, option := range m.Options {
+			switch name, value, _ := strings.Cut(option, "="); name {
+			case "upperdir":
+				written = value
+			case "lowerdir":
+				image = strings.Split(value, ":")
+			}
+		}
+	}
+	if written == "" {
+		return "", nil, api.Errorf(api.CodeNotFound, "container %s has no layer of its own", id)
+	}
+	return written, image, nil
 }

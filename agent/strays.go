@@ -1,0 +1,105 @@
+package agent
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"slipway/agent/health"
+	"slipway/agent/strays"
+	"slipway/api"
+)
+
+const (
+	// A copy is searched for strays straysFirst after it became healthy, and then ever less often, up to straysEvery.
+	straysFirst, straysEvery = 15 * time.Second, 5 * time.Minute
+	// bootGuess is how long a copy without a check counts as starting.
+	bootGuess = 10 * time.Second
+	// engineMax limits the wait for the engine at the end of a process.
+	engineMax = 20 * time.Second
+	// startSlack is how long a process may have run before its start is recorded.
+	startSlack = 2 * time.Second
+)
+
+// strayKeeper finds and keeps what the copies of services write outside their volumes. It may be nil.
+type strayKeeper struct {
+	store strays.Store
+	dirs  func(ctx context.Context, id api.ProcessID) (written string, image []string, err error) // may be nil
+	log   *slog.Logger
+}
+
+// concerns reports whether a process can have strays: it is a copy that has served.
+func (k *strayKeeper) concerns(a *api.Assignment, s *api.ProcessStatus) bool {
+	return k != nil && k.dirs != nil && a.Kind == api.KindService && a.Spec.Resource == "" && !s.Healthy.IsZero() && !a.Purge
+}
+
+// find returns the strays of a process. If it cannot look, these are the ones that were found before.
+func (k *strayKeeper) find(ctx context.Context, a *api.Assignment, s *api.ProcessReport) ([]api.Stray, strays.Layer) {
+	var l strays.Layer
+	var err error
+	if l.Written, l.Image, err = k.dirs(ctx, a.Process); err == nil {
+		serving := s.Healthy
+		if !health.Checked(&a.Spec) {
+			serving = s.Started.Add(bootGuess)
+		}
+		var found []api.Stray
+		if found, err = strays.Find(l, s.Started.Add(-startSlack), serving); err == nil {
+			return found, l
+		}
+	}
+	k.log.Debug("strays not searched", "process", a.Process, "err", err)
+	return slices.Clone(s.Seen.AllStrays()), strays.Layer{}
+}
+
+// watch reports the strays of a running process whenever there are others, until ctx ends. Their growth is no news.
+func (k *strayKeeper) watch(ctx context.Context, a *api.Assignment, s api.ProcessReport, report func([]api.Stray)) {
+	for wait := straysFirst; ; wait = min(2*wait, straysEvery) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		found, _ := k.find(ctx, a, &s)
+		if !slices.Equal(pathsOf(found), pathsOf(s.Seen.AllStrays())) {
+			s.Seen = &api.Seen{Strays: found}
+			report(found)
+		}
+	}
+}
+
+func pathsOf(all []api.Stray) (paths []string) {
+	for _, s := range all {
+		paths = append(paths, s.Path)
+	}
+	slices.Sort(paths)
+	return paths
+}
+
+// keep keeps the strays of a process that has ended, before its container is removed.
+func (k *strayKeeper) keep(ctx context.Context, a *api.Assignment, s *api.ProcessReport) []api.Stray {
+	ctx, cancel := context.WithTimeout(ctx, engineMax)
+	defer cancel()
+	found, layer := k.find(ctx, a, s)
+	if layer.Written == "" {
+		for i := range found {
+			found[i].Lost = "its container is gone"
+		}
+	} else if len(found) > 0 {
+		k.store.Keep(a.App, a.Process, layer, found)
+	}
+	return found
+}
+
+// seenWith returns what was seen of a process, after a change. It is nil if that is nothing.
+func seenWith(old *api.Seen, change func(*api.Seen)) *api.Seen {
+	var next api.Seen
+	if old != nil {
+		next = *old
+	}
+	change(&next)
+	if next.IsZero() {
+		return nil
+	}
+	return &next
+}
