@@ -11,6 +11,8 @@ import (
 	"slipway/server/auth"
 	"slipway/server/control"
 	"slipway/server/git"
+	"slipway/server/git/catalogues"
+	"slipway/server/git/githosts"
 )
 
 // newGit returns what makes apps follow their repositories.
@@ -20,6 +22,15 @@ func (s *Server) newGit(secrets *control.Secrets) *git.Runner {
 		Console: s.consoleURL, Dial: s.cfg.DialGit, Fetch: s.cfg.FetchCommit, Rand: randomSeed, Log: s.cfg.Log,
 		As: actAs,
 	})
+}
+
+// newCatalogues returns what reads the templates.
+func (s *Server) newCatalogues() *catalogues.Store {
+	store := &catalogues.Store{Dir: filepath.Join(s.cfg.Dir, "catalogues"), Version: s.cfg.Version, Fetch: s.cfg.FetchCatalogue}
+	if store.Fetch == nil {
+		store.Fetch = githosts.FetchPublic
+	}
+	return store
 }
 
 // hintProof returns what only the servers can compute for a repository.

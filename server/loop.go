@@ -24,6 +24,7 @@ import (
 	"slipway/server/steps/rollout"
 	"slipway/server/steps/rotation"
 	"slipway/server/steps/timers"
+	"slipway/server/steps/updates"
 )
 
 // step makes one kind of decision for the leader.
@@ -33,7 +34,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 // one step decides. The check for silent nodes comes before them.
 func (d *Decider) allSteps() []step {
 	return []step{d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
-		backups.Step, backups.Volumes, operations.Step,
+		backups.Step, backups.Volumes, operations.Step, updates.Step,
 		ingress.Step, edge.Float, d.schedule, d.runJobs,
 		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }

@@ -43,6 +43,7 @@ import (
 	"slipway/server/dispatch"
 	"slipway/server/edge/domains"
 	"slipway/server/git"
+	"slipway/server/git/catalogues"
 	"slipway/server/git/githosts"
 	"slipway/server/peers/forward"
 	"slipway/server/peers/gossip"
@@ -96,6 +97,8 @@ type Config struct {
 	// DialGit connects to the APIs of git hosts; nil uses TCP. FetchCommit gets the files of a commit; nil runs git.
 	DialGit     githosts.Dial
 	FetchCommit func(githosts.Repository, context.Context, githosts.Fetch) (githosts.Fetched, error)
+	// FetchCatalogue gets the templates of a catalogue; nil runs git.
+	FetchCatalogue catalogues.Fetch
 	// NoArchives is for racks whose databases are simulated: the leader does not ask them for their WAL.
 	NoArchives bool
 	Log        *slog.Logger
@@ -284,6 +287,7 @@ func (s *Server) openServices() (err error) {
 		TestChannel:      s.testChannel,
 		Resolver:         cmp.Or(s.cfg.LookUp, domains.NewResolver(s.cfg.Resolver)),
 		DialGit:          s.cfg.DialGit,
+		Templates:        s.newCatalogues().Templates,
 		HintGit:          func(host string, repository int64) { s.git.Hint(host, repository) },
 	})
 	s.git = s.newGit(secrets)

@@ -87,7 +87,7 @@ func (r *rack) startServer() {
 		GRPCAddr: grpcAddr, HTTPAddr: httpAddr, RaftAddr: "raft.test:1", Version: "test", Log: r.log("server"), Listen: r.listen, Transport: transport,
 		DialChannel: func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		DialGit:     func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
-		FetchCommit: r.fetchCommit, ReadUpload: upload.Read, StorePrograms: filepath.Join(r.dir, "stores"),
+		FetchCommit: r.fetchCommit, FetchCatalogue: r.fetchCatalogue, ReadUpload: upload.Read, StorePrograms: filepath.Join(r.dir, "stores"),
 		LookUp: noNames{}, AWSClient: r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
 	})
 	if err != nil {

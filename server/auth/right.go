@@ -232,6 +232,10 @@ func runRules() map[string]rule {
 
 		control + "ListRepositories": deploy,
 		control + "ListGitHosts":     deploy,
+		control + "ListTemplates":    {right: RightRead, allApps: true},
+		control + "GetTemplate":      {right: RightRead, allApps: true},
+		control + "ListCatalogues":   {right: RightRead, allApps: true},
+		control + "PutCatalogue":     admin,
 		control + "PutGitHost":       admin,
 		control + "RemoveGitHost":    admin,
 		control + "ListGit":          {right: RightRead, allApps: true},

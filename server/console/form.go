@@ -19,7 +19,9 @@ type form struct {
 	// Items are the things that it concerns, and Warnings what the user could regret.
 	Items    []item
 	Warnings []string
-	Fields   []field
+	// Files are shown before the fields.
+	Files  []api.TemplateFile
+	Fields []field
 	// Confirm is the name that the user must type, because data are at stake.
 	Confirm string
 	// Label is that of the button, and Also that of a second one; see call.also. Busy is what a user reads meanwhile.

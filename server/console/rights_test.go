@@ -29,6 +29,7 @@ import (
 // samples has the query that an address needs, and after a space what a user types into its form.
 var samples = map[string]string{
 	"new/upload": " name=shop", "new/compose": " name=shop&compose=services:", "new/image": " name=shop&image=nginx&port=80",
+	"new/template": "name=ours/wiki name=shop",
 	"new/connect":  "host=gitea&repository=acme/shop name=shop&branch=main&database=postgres",
 	"new/database": " name=shop&type=postgres", "new/host": " url=https://git.example.com&kind=gitea&credential=x&id=0",
 	"apps/{app}/manifest/edit": " text=services:", "apps/{app}/manifest/database": " type=redis",
@@ -114,7 +115,8 @@ type file struct{ field, name, content string }
 
 func (u user) post(address string, fields url.Values, files ...file) *httptest.ResponseRecorder {
 	body, kind := bytes.NewBufferString(fields.Encode()), "application/x-www-form-urlencoded"
-	if address == "new/upload" || address == "new/compose" || strings.HasSuffix(address, "/deploy") {
+	if address == "new/upload" || address == "new/compose" || strings.HasPrefix(address, "new/template") ||
+		strings.HasSuffix(address, "/deploy") {
 		body.Reset()
 		m := multipart.NewWriter(body)
 		for name := range fields {

@@ -30,6 +30,7 @@ func views() map[string]view {
 
 		"new":            showNewApp,
 		"new/repository": showRepositories,
+		"new/templates":  showTemplates,
 		"manual/{page}":  showManual,
 
 		"apps/{app}":                           showApp,
@@ -84,6 +85,7 @@ func actions() map[string]action {
 	return map[string]action{
 		"new/upload":   {needs: api.RoleDeployer, ask: askNewUpload, files: true},
 		"new/compose":  {needs: api.RoleDeployer, ask: askNewCompose, files: true},
+		"new/template": {needs: api.RoleDeployer, ask: askNewTemplate, files: true},
 		"new/connect":  deployer(askNewRepository),
 		"new/image":    deployer(askNewImage),
 		"new/database": deployer(askNewDatabase),

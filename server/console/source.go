@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/templates"
 )
 
 // Upload is a source that a browser has sent.
@@ -87,6 +88,8 @@ type deploy struct {
 	name    api.AppName
 	release api.ReleaseInfo // the newest
 	create  bool
+	// project stands in the place of the upload; nil for none.
+	project *templates.Project
 }
 
 func (d *deploy) run() (outcome, error) {
@@ -94,9 +97,15 @@ func (d *deploy) run() (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
+	if d.project != nil {
+		set = d.project.Env
+	}
 	src, err := d.read(set) // first, so that a mistake in it leaves nothing behind
 	if api.ReasonOf(err) == api.ReasonNoPort {
 		err = api.Errorf(api.CodeInvalid, "no file of the source tells on which port the app listens; type it under Port")
+	}
+	if err != nil && d.project != nil {
+		err = api.Errorf(api.CodeOf(err), "the template cannot be installed: %s", templates.Explain(err))
 	}
 	if err != nil {
 		return outcome{}, err
@@ -107,7 +116,9 @@ func (d *deploy) run() (outcome, error) {
 		}
 	}
 	o, err := d.build(src, set)
-	if err != nil && d.create && !unsure(err) { // the form goes on as that of the new app
+	if err != nil && d.project != nil && !unsure(err) {
+		_ = d.rack.DeleteApp(d, d.name) // the first error is more useful
+	} else if err != nil && d.create && !unsure(err) { // the form goes on as that of the new app
 		f := d.form
 		f.Title, f.Label, f.Says = "Deploy a source to "+string(d.name), "Build and deploy", ""
 		f.To, f.Basis = appPath(d.name, "deploy"), string(d.release.ID)
@@ -122,7 +133,11 @@ func (d *deploy) run() (outcome, error) {
 
 // read reads what was uploaded. It returns nil for a new app without a source.
 func (d *deploy) read(set map[string]string) (*Source, error) {
-	file, err := d.upload.finish(d.field("file"), d.text("compose"))
+	pasted := d.text("compose")
+	if d.project != nil {
+		pasted = d.project.Compose
+	}
+	file, err := d.upload.finish(d.field("file"), pasted)
 	switch {
 	case err != nil:
 		return nil, err

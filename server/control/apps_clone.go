@@ -138,6 +138,9 @@ func (s *Server) expiry(v *state.View, seconds int64) (at time.Time, err error) 
 	return at, nil
 }
 
+// nobody is a whitelist that no client is on.
+const nobody = "0.0.0.0/32"
+
 // leaveToOthers removes from the services of a clone the host names and ports that other apps have: its manifest is
 // that of its origin. A preview gets none at all, see confine.
 func leaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
@@ -147,6 +150,13 @@ func leaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
 	}
 	if !ok || a.Origin == "" {
 		return
+	}
+	for i := 0; a.Trial && i < len(services); i++ { // a host port of its origin would keep it from starting
+		services[i].Balancers, services[i].HostPorts, services[i].Canary = nil, nil, nil
+		services[i].Whitelist = []string{nobody}
+		if scale := &services[i].Scale; scale.Idle > 0 { // no request would wake it
+			scale.Idle, scale.Min = 0, 1
+		}
 	}
 	taken := func(host string) bool {
 		owner, _ := v.OtherOwner(app, strings.ToLower(host))

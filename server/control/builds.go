@@ -158,7 +158,7 @@ func (s *Server) newBuild(
 	if err != nil {
 		return nil, err
 	}
-	options.Moves, options.Upgrades, options.Job = of.moves, "", ""
+	options.Moves, options.Upgrades, options.Job, options.Update = of.moves, "", "", ""
 	for what, text := range map[string]string{"description": r.GetDescription(), "commit": r.GetGitSha(),
 		"name of the manifest": r.GetManifestFile()} {
 		if len(text) > remarkMax {
@@ -294,7 +294,7 @@ func (s *Server) GetBuild(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 func findBuild(v *state.View, a *api.App, id string) (*api.Build, error) {
 	var known []string
 	for b := range v.Builds(a.Name) {
-		if id == "" && b.Options.Upgrades == "" && b.Options.Job == "" || string(b.ID) == id {
+		if id == "" && !b.Options.OnlyImages() || string(b.ID) == id {
 			return b, nil
 		}
 		known = append(known, string(b.ID))

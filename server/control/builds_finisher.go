@@ -62,7 +62,7 @@ func (s *Server) finishBuild(ctx context.Context, b *api.Build, images map[api.S
 	if ctx.Err() != nil { // the next leader spreads them again
 		return context.Cause(ctx)
 	}
-	if b.Options.Upgrades != "" || b.Options.Job != "" {
+	if b.Options.OnlyImages() {
 		return s.finishFetch(ctx, b, images)
 	}
 	base := &api.Release{App: b.App}

@@ -204,6 +204,8 @@ type Config struct {
 	// DialGit connects to git hosts; nil uses TCP. HintGit makes the leader look at a repository, and may be nil.
 	DialGit githosts.Dial
 	HintGit func(host string, repository int64)
+	// Templates returns the templates of a catalogue, which it may have to fetch.
+	Templates func(ctx context.Context, c api.Catalogue) ([]api.Template, error)
 	// TestChannel sends a test message to a channel.
 	TestChannel func(ctx context.Context, c *state.Channel, author string) error
 	// Resolver says where the domains of apps lead. Nil looks up nothing.

@@ -44,6 +44,11 @@ func (s *Server) restoreCommand(
 	ctx context.Context, v *state.View, a *api.App, r *pb.BeginRestoreRequest, ids *api.IDs,
 ) (cmd state.BeginOwnedRestore, err error) {
 	switch {
+	case r.GetProcess() != "":
+		cmd.Files, err = s.fileRestore(ctx, a, &pb.RestoreVolumeRequest{Path: r.GetPath()}, ids)
+		if err == nil {
+			cmd.Files.Rescue = &api.Rescue{Process: api.ProcessID(r.GetProcess()), Path: r.GetStray()}
+		}
 	case r.GetVolume() == "" && r.GetFrom()+r.GetPath() != "", r.GetVolume() != "" && r.GetResource() != "":
 		err = api.Errorf(api.CodeInvalid, "a restore is of a resource, or of volumes; only that has a path or another app")
 	case r.GetVolume() != "":

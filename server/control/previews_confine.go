@@ -94,6 +94,9 @@ func withoutShare(m api.Mount) api.Mount {
 
 // confineRelease removes from the release of a preview what would reach others, and refuses what endangers its node.
 func confineRelease(v *state.View, r *api.Release, secrets *api.ReleaseSecrets) error {
+	if a, ok := v.App(r.App); ok && a.Trial { // its node would send these
+		r.Alerts, r.Drains, secrets.Drains = nil, nil, nil
+	}
 	if !isPreview(v, r.App) {
 		return nil
 	}

@@ -239,7 +239,7 @@ func processInfo(v *state.View, p *api.Process) api.ProcessInfo {
 		Started: o.Started, Ended: o.Finished, Addr: o.Addr, Message: o.Message, Asked: &p.Ask, OOM: o.OOM,
 	}
 	info.Variables = p.Run != nil && len(p.Run.Env) > 0
-	info.Paused = pausedBy(v, p)
+	info.Paused, info.Seen = pausedBy(v, p), v.Seen(p)
 	if r, ok := v.Release(info.Release); ok {
 		info.ReleaseNumber = r.Number
 	}

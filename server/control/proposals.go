@@ -39,6 +39,9 @@ func (s *Server) createProposal(ctx context.Context, r *pb.ProposeRequest, asked
 	if o, known := v.Outcome(req.commandID("proposal")); known && o.Err == nil {
 		return s.shownProposal(ctx, a.Name, api.ProposalID(o.Value))
 	}
+	if change.Kind == api.ProposeUpdate {
+		return s.proposeUpdate(ctx, v, a, req)
+	}
 	set := change.Set
 	if change, err = s.checkChange(ctx, v, a, change); err != nil {
 		return none, err
@@ -104,7 +107,7 @@ func (s *Server) checkChange(
 		c.Backup = asked.Backup
 	default:
 		err = api.Errorf(api.CodeInvalid,
-			"%.80q is no kind of proposal; choose release, promotion, rollback, variables, scale, restart or restore", c.Kind)
+			"%.80q is no kind of proposal; choose release, promotion, rollback, variables, scale, restart, restore or update", c.Kind)
 	}
 	return c, err
 }
@@ -232,6 +235,9 @@ func (s *Server) proposalInfo(ctx context.Context, v *state.View, stored *state.
 		return p
 	}
 	p.WhatIf, p.Problem = nil, ""
+	if p.Trial != nil {
+		p.Trial, p.Warnings = &api.Trial{Stage: p.Trial.Stage, Services: p.Trial.Services, Broken: p.Trial.Broken}, nil
+	}
 	if p.Diff != nil {
 		p.Diff = new(*p.Diff)
 		p.Diff.Services = []api.ServiceDiff{}

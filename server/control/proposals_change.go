@@ -75,6 +75,8 @@ func (s *Server) proposedRelease(
 	switch p.Change.Kind {
 	case api.ProposePromotion:
 		return s.promotedRelease(v, a, p, req)
+	case api.ProposeUpdate:
+		return s.updatedRelease(v, a, p, req)
 	case api.ProposeVariables:
 		r, err := s.releaseWithVariables(v, a, p, req)
 		return r, nil, err

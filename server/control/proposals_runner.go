@@ -114,6 +114,11 @@ func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
 	switch {
 	case len(closed) == 0:
 		return orFail(s.carryOut)
+	case p.Trying():
+		if work := s.nextOfTrial(v, p); work != nil {
+			return s.noteStall(p, func(ctx context.Context) error { return s.failOn(ctx, p, work(ctx)) })
+		}
+		return nil
 	case p.Test != "" && (!known || !test.Live()):
 		return command(state.EndGateTest{Proposal: p.Key()})
 	case p.Test == "" && slices.ContainsFunc(closed, func(g api.Gate) bool { return g.Name == api.GateTests }):
@@ -217,7 +222,7 @@ func (s *Server) backUpFirst(ctx context.Context, v *state.View, a *api.App, p *
 // carryOut makes the change of a proposal, in the name of its author.
 func (s *Server) carryOut(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
 	cmd, _, err := s.plan(ctx, v, a, p)
-	if origin, ok := v.Build(p.Build); err == nil && ok && cmd.Build != nil {
+	if origin, ok := v.Build(p.Build); err == nil && ok && cmd.Build != nil && p.Trial == nil {
 		err = s.copyImages(ctx, p.Change.From, origin, cmd.Build)
 	}
 	if err == nil {

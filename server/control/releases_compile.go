@@ -57,6 +57,10 @@ func (r *release) setBuild(v *state.View, a *api.App, id string) error {
 		return api.Errorf(api.CodeConflict, "build %s has only the image of job %s; see: slipway builds -a %s", b.ID,
 			b.Options.Job, a.Name)
 	}
+	if b.Options.Update != "" {
+		return api.Errorf(api.CodeConflict, "build %s has only the images of proposal %s; see: slipway proposals -a %s", b.ID,
+			b.Options.Update, a.Name)
+	}
 	if b.Options.Upgrades != "" {
 		return api.Errorf(api.CodeConflict, "build %s has only an image of resource %s; see: slipway builds -a %s", b.ID,
 			b.Options.Upgrades, a.Name)
@@ -151,6 +155,7 @@ func (s *Server) compileServices(r release, env map[string]string, out *api.Rele
 		out.Timers = m.Schedules()
 	}
 	out.Logs, out.Alerts, out.Jobs = s.logPolicy(m.Logs), m.Alerts, m.JobSpecs()
+	out.Updates = m.Updates
 	out.Drains, secrets.Drains = s.drains(r.app, m)
 	secrets.Resources, out.Managed = passwords, m.Managed()
 	if r.moves != "" {

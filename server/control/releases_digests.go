@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 )
 
 // digestsFormat is the first format whose releases have digests of their services.
@@ -18,7 +19,7 @@ func (s *Server) sealRelease(r *api.Release, secrets api.ReleaseSecrets) error {
 	if err := s.secrets.SealRelease(r, secrets); err != nil {
 		return err
 	}
-	r.ServiceDigests = nil
+	r.ServiceDigests, r.Steady = nil, s.cfg.Store.View().Format() >= state.FormatDocker
 	if s.cfg.Store.View().Format() < digestsFormat {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/manifest/links"
 	"slipway/raftstore/state"
+	"slipway/server/steps"
 )
 
 // secrets decrypts what the state keeps encrypted.
@@ -108,6 +109,7 @@ func (o *origin) addSpec(a *api.Assignment) (err error) {
 	if err := withVersion(v, p, a); err != nil {
 		return err
 	}
+	a.Portless = p.Kind == api.KindService && steps.Portless(o.release)
 	a.Spec.Singleton = spec.Singleton || spec.WritesSharedVolume() && alone(v, o.app, p)
 	a.Spec.Health.Host = cmp.Or(a.Spec.Health.Host, ownName(v, p.App, spec))
 	if service, ok := v.Service(p.Key()); ok && p.Kind == api.KindService {

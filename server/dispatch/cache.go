@@ -166,10 +166,11 @@ func newTemplate(a api.Assignment) *template {
 		Secrets   map[string]string       `json:"secrets,omitempty"`
 		Moments   map[api.Moment][]string `json:"moments,omitempty"`
 		InitImage api.Image               `json:"init_image,omitzero"`
+		Portless  bool                    `json:"portless,omitempty"`
 		Purge     bool                    `json:"purge,omitempty"`
 		Volumes   string                  `json:"volumes,omitempty"`
 	}{a.App, a.Service, a.Kind, a.Release, a.Image, a.Spec, a.Ask, a.Command, a.Configs, a.Secrets, a.Moments, a.InitImage,
-		a.Purge, a.Volumes})[1:]...)
+		a.Portless, a.Purge, a.Volumes})[1:]...)
 	return t
 }
 

@@ -370,6 +370,7 @@ func (s *Server) statuses(ctx context.Context, c *session, m *pb.Statuses) error
 		}
 		if older {
 			status.NoVolume, status.Kills = false, 0 // its message says the same
+			status.Seen = nil
 		}
 		update.Statuses = append(update.Statuses, processes.ReportOf(api.ProcessID(id), status))
 	}

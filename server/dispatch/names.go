@@ -10,8 +10,8 @@ import (
 	"slipway/raftstore/state"
 )
 
-// nameAliases writes the aliases of an app, and returns their keys. During a deployment, those of both releases
-// resolve.
+// nameAliases writes the aliases and the steady addresses of an app, and returns their keys. During a deployment, those
+// of both releases resolve.
 func (d *sharedDocs) nameAliases(v *state.View, app api.AppName) (keys []string) {
 	all := map[string][]netip.AddrPort{}
 	if a, ok := v.App(app); ok {
@@ -20,6 +20,7 @@ func (d *sharedDocs) nameAliases(v *state.View, app api.AppName) (keys []string)
 				addAliases(all, v, r)
 			}
 		}
+		addSteady(all, v, a)
 	}
 	for key, addresses := range all {
 		slices.SortFunc(addresses, netip.AddrPort.Compare)

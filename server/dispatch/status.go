@@ -9,11 +9,11 @@ import (
 )
 
 // readStatus reads what an agent reports about a process.
-func readStatus(doc []byte) (api.ProcessStatus, error) {
+func readStatus(doc []byte) (api.ProcessReport, error) {
 	if status, ok := readHealthy(doc); ok {
-		return status, nil
+		return api.ProcessReport{ProcessStatus: status}, nil
 	}
-	return pb.Unmarshal[api.ProcessStatus](doc)
+	return pb.Unmarshal[api.ProcessReport](doc)
 }
 
 // readHealthy reads the status of a process that runs and is healthy, as agents write it. Each process of a rack has

@@ -35,7 +35,7 @@ func FuzzReadStatus(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, doc []byte) {
 		got, err := readStatus(doc)
-		want, wantErr := pb.Unmarshal[api.ProcessStatus](doc)
+		want, wantErr := pb.Unmarshal[api.ProcessReport](doc)
 		if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(got, want) {
 			t.Fatalf("%s is %+v, %v; encoding/json says %+v, %v", doc, got, err, want, wantErr)
 		}

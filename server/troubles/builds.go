@@ -27,7 +27,7 @@ func (s *search) builds(a *api.App) {
 			s.add(t)
 			return
 		}
-		if !b.Status.Ended() || b.Options.Development || b.Options.Upgrades != "" || b.Options.Job != "" ||
+		if !b.Status.Ended() || b.Options.Development || b.Options.OnlyImages() ||
 			cancelled(b) {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/steps"
 )
 
 // A slot is in a crash loop after loopCrashes crashes, each at most loopGap after the one before. The loop is over when
@@ -85,7 +86,7 @@ func count(v *state.View, k api.ServiceKey) (c census) {
 			if c.last == nil || ended(p).After(ended(c.last)) {
 				c.last = p
 			}
-			if hasCrashed(p) {
+			if hasCrashed(p) && !isDone(v, p) {
 				crashed = append(crashed, p)
 			}
 		case p.Run == nil:
@@ -149,6 +150,12 @@ func ended(p *api.Process) time.Time { return latest(p.Observed.Finished, p.Crea
 // hasCrashed reports whether a copy ended although it should run and its node was not lost.
 func hasCrashed(p *api.Process) bool {
 	return !p.Live() && p.Desired == api.DesiredRun && p.Observed.State != api.StateLost
+}
+
+// isDone reports whether a copy has ended because it had done its work.
+func isDone(v *state.View, p *api.Process) bool {
+	spec, ok := v.Spec(p.Release, p.Service)
+	return ok && spec.MayEnd() && steps.Completed(p)
 }
 
 // hasFailed reports whether a command that runs once has ended without success. One that was ended at its time limit

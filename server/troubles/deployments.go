@@ -35,7 +35,7 @@ func (s *search) failure(a *api.App, d *api.Deployment) []string {
 	if f := d.Failure; f != nil {
 		evidence = []string{f.Reason, lastLine(f.Lines)}
 	}
-	if r, ok := s.v.Release(a.Release); ok {
+	if r, ok := s.v.Release(a.Release); ok && !d.Stays {
 		evidence = append(evidence, fmt.Sprintf("v%d is still the active release", r.Number))
 	}
 	return evidence

@@ -44,6 +44,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).oversizedVolumes,
 	(*search).volumes,
 	(*search).stuckVolumes,
+	(*search).seen,
 	(*search).standbys,
 	(*search).passwords,
 	(*search).backups,
@@ -85,7 +86,7 @@ func Find(v *state.View, in Input) []api.Trouble {
 			find(s)
 		}
 		for a := range v.Apps() {
-			if a.Preview == nil { // a pull request that does not work must wake nobody
+			if a.Preview == nil && !a.Trial { // a pull request or an update that does not work must wake nobody
 				s.app(a)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
-	"slipway/cmd/slipway/visit"
+	"slipway/internal/visit"
 )
 
 const (

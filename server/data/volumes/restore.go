@@ -68,12 +68,19 @@ func (r *runner) restore(ctx context.Context, record *api.VolumeRecord, node api
 		return api.Errorf(api.CodeConflict, "it was ended")
 	}
 	s := r.shelf(record.Restore.Files.Volume)
+	if from := record.Restore.Files.Rescue; from != nil {
+		return r.rescue(ctx, record, s, from)
+	}
 	d, err := s.read(ctx, record.Restore.Backup)
 	if err != nil {
 		return err
 	}
 	if record.Restore.Files.Path != "" {
-		return r.replace(ctx, record, s, d)
+		path, err := d.Backup.Locate(record.Restore.Files.Path)
+		if err != nil {
+			return err
+		}
+		return r.replace(ctx, record, s, d, path)
 	}
 	return r.restores.Take(ctx, func() error {
 		conn, end, err := r.connect(ctx, node, filetree.Request{
@@ -89,11 +96,7 @@ func (r *runner) restore(ctx context.Context, record *api.VolumeRecord, node api
 }
 
 // replace restores one path into the generation in use. The service stops only while it is renamed into its place.
-func (r *runner) replace(ctx context.Context, record *api.VolumeRecord, s shelf, d *description) error {
-	path, err := d.Backup.Locate(record.Restore.Files.Path)
-	if err != nil {
-		return err
-	}
+func (r *runner) replace(ctx context.Context, record *api.VolumeRecord, s shelf, d *description, path string) error {
 	size, err := s.measure(ctx, d, path)
 	if err != nil {
 		return err
@@ -101,7 +104,7 @@ func (r *runner) replace(ctx context.Context, record *api.VolumeRecord, s shelf,
 	volume, _, _ := strings.Cut(path, "/")
 	conn, end, err := r.connect(ctx, record.Current.Node, filetree.Request{
 		Job: filetree.Replace, Directory: directoryOf(record, record.Current), Volumes: []string{volume}, Path: path,
-		Size: size,
+		Size: size, Merge: record.Restore.Files.Rescue != nil,
 	})
 	if err != nil {
 		return err
@@ -118,4 +121,34 @@ func (r *runner) replace(ctx context.Context, record *api.VolumeRecord, s shelf,
 		return fmt.Errorf("%w, when the path may have been replaced already", err)
 	}
 	return nil
+}
+
+// rescue brings a stray into a volume. Its node may be another one, so it goes through the vault, as a backup that no
+// record lists. The vault is tidied later.
+func (r *runner) rescue(ctx context.Context, record *api.VolumeRecord, s shelf, from *api.Rescue) error {
+	d := &description{List: api.NewIDs(r.Rand()).Suffix()}
+	volume, _, _ := strings.Cut(from.Into, "/")
+	err := r.on(ctx, []api.NodeID{from.Node}, func(ctx context.Context) error {
+		free, err := r.Vault.Free()
+		if err != nil {
+			return err
+		}
+		conn, end, err := r.connect(ctx, from.Node, filetree.Request{
+			Job: filetree.Rescue, Directory: string(record.App) + "/" + string(from.Process), Volumes: []string{volume},
+			Stray: from.Path, Path: from.Into,
+		})
+		if err != nil {
+			return err
+		}
+		defer end()
+		if err := conn.Say(filetree.Note{}); err != nil { // there is no last backup
+			return err
+		}
+		_, err = s.receive(ctx, conn, d, free)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("read the files of process %s: %w", from.Process, err)
+	}
+	return r.replace(ctx, record, s, d, from.Into)
 }

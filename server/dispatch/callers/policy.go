@@ -48,7 +48,7 @@ func (r *Reader) read(v *state.View, name api.AppName) {
 	if !ok {
 		return
 	}
-	app := isolation.App{Closed: a.Closed, Confined: a.Confined}
+	app := isolation.App{Closed: a.Closed, Confined: a.Confined || a.Trial, Offline: a.Trial}
 	if t := v.TeamOf(name); t != nil {
 		app.Team, app.Series = t.Name, t.Quota.SeriesMax()
 	}

@@ -96,8 +96,36 @@ func (r Repository) openGit(ctx context.Context, f Fetch) (*git, error) {
 		return nil, err
 	}
 	login := base64.StdEncoding.EncodeToString([]byte(r.pick("x-access-token:", "oauth2:") + token))
-	settings := [][2]string{{"http.extraHeader", "Authorization: Basic " + login}, {"http.followRedirects", "false"},
-		{"fetch.unpackLimit", "1"}, {"maintenance.auto", "false"}, {"core.fsync", "none"}}
+	return newGit(ctx, f, r.host.Roots, [2]string{"http.extraHeader", "Authorization: Basic " + login})
+}
+
+// FetchPublic writes directories of a commit in a repository that needs no login, each into the directory that it is
+// mapped to. It leaves out those that the commit lacks.
+func FetchPublic(ctx context.Context, url, commit, work string, dirs map[string]string) error {
+	ctx, cancel := context.WithTimeout(ctx, fetchMax)
+	defer cancel()
+	if !commitRule.MatchString(commit) {
+		return api.Errorf(api.CodeInvalid, "%.80q is not the whole hash of a commit", commit)
+	}
+	g, err := newGit(ctx, Fetch{Commit: commit, Work: work}, "")
+	if err == nil {
+		err = g.fetch(ctx, url, commit)
+	}
+	for dir, into := range dirs {
+		if err != nil {
+			break
+		}
+		if _, missing := g.run(ctx, "cat-file", "-e", commit+":"+dir); missing == nil {
+			err = g.write(ctx, Fetch{Commit: commit, Dir: dir, Into: into}, time.Now())
+		}
+	}
+	return err
+}
+
+// newGit creates the repository of a fetch. roots are the CAs that it trusts; "" for those of the machine.
+func newGit(ctx context.Context, f Fetch, roots string, settings ...[2]string) (*git, error) {
+	settings = append(settings, [][2]string{{"http.followRedirects", "false"}, {"fetch.unpackLimit", "1"},
+		{"maintenance.auto", "false"}, {"core.fsync", "none"}}...)
 	g := &git{dir: f.Work, env: []string{"GIT_DIR=" + f.Work, "HOME=" + f.Work, "GIT_CONFIG_NOSYSTEM=1", "LC_ALL=C",
 		"GIT_TERMINAL_PROMPT=0", "GIT_ALLOW_PROTOCOL=https:http", "GIT_LITERAL_PATHSPECS=1", "GIT_ALLOC_LIMIT=1g",
 		fmt.Sprint("GIT_CONFIG_COUNT=", len(settings))}}
@@ -109,14 +137,14 @@ func (r Repository) openGit(ctx context.Context, f Fetch) (*git, error) {
 			g.env = append(g.env, name+"="+value)
 		}
 	}
-	if r.host.Roots != "" {
+	if roots != "" {
 		file := filepath.Join(f.Work, "roots.pem")
-		if err := os.WriteFile(file, []byte(r.host.Roots), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(roots), 0o600); err != nil {
 			return nil, err
 		}
 		g.env = append(g.env, "GIT_SSL_CAINFO="+file)
 	}
-	_, err = g.run(ctx, "init", "--quiet", "--bare", "--template=",
+	_, err := g.run(ctx, "init", "--quiet", "--bare", "--template=",
 		"--object-format="+map[int]string{40: "sha1", 64: "sha256"}[len(f.Commit)])
 	return g, err
 }

@@ -8,10 +8,11 @@ import (
 	"slipway/server/steps"
 )
 
-// Purge checks all deleted apps; there are few. A preview goes at once: it may have data that were not masked.
+// Purge checks all deleted apps; there are few. A preview goes at once: it may have data that were not masked. So does
+// the clone of a trial, which is made anew each time.
 func Purge(v *state.View, _ state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	for d := range v.DeletedApps() {
-		if due := d.Deleted.Add(api.KeptDeleted); in.Now.Before(due) && d.App.Preview == nil {
+		if due := d.Deleted.Add(api.KeptDeleted); in.Now.Before(due) && d.App.Preview == nil && !d.App.Trial {
 			wake = steps.Sooner(wake, due)
 			continue
 		}

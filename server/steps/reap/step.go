@@ -96,6 +96,9 @@ func processes(v *state.View, a *api.App, now time.Time, r *state.Reap) {
 		if b, ok := v.Build(p.Build); ok && !b.Status.Ended() {
 			continue // its result is still needed
 		}
+		if len(v.KeptStrays(p, now)) > 0 {
+			continue // they can be rescued
+		}
 		if isOneOff(p) {
 			of := runsKey{p.Service, succeeded(p)}
 			runs[of] = append(runs[of], p)

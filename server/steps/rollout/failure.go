@@ -46,7 +46,7 @@ func (p *pass) failure(d *api.Deployment) *api.Failure {
 			continue // stopped by the rack, or lost with its node
 		}
 		f := p.unhealthy(q, &t)
-		if !q.Live() {
+		if !q.Live() && !p.bears(d, q) {
 			f = t.ended(q, p.crashLimit(d, q.Service))
 		}
 		if f != nil {
@@ -147,7 +147,10 @@ func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
 			return nil
 		}
 		reason := string(q.Service) + " is not healthy: " + o.Message
-		if o.Probe != nil && o.Probe.Target == api.TargetImage {
+		if o.Probe != nil && o.Probe.ByCommand() && spec.Docker != "" {
+			reason += fmt.Sprintf("; Docker would let it run, and to do so here, write this into compose.override.yaml: "+
+				"services: {%s: {healthcheck: {disable: true}}}", q.Service)
+		} else if o.Probe != nil && o.Probe.Target == api.TargetImage {
 			reason += "; if that check does not suit the service, give it one of its own"
 		}
 		return newFailure(q, reason)

@@ -1,9 +1,11 @@
 package rollout
 
 import (
+	"fmt"
 	"slices"
 
 	"slipway/api"
+	"slipway/server/steps"
 )
 
 // receipt collects the proof of a deployment from the records of its processes.
@@ -40,7 +42,8 @@ func (p *pass) serviceReceipt(d *api.Deployment, name api.ServiceName, routers, 
 		if !known {
 			svc = &api.Service{Key: key}
 		}
-		s.Count = p.scale(svc, spec)
+		s.Count, s.Done = p.scale(svc, spec), svc.Done
+		p.noteSeen(&s, d, spec)
 		if !spec.Reached() {
 			routers = 0
 		}
@@ -93,4 +96,40 @@ func (p *pass) routers() int {
 		}
 	}
 	return n
+}
+
+// noteSeen adds what nodes have noticed about the copies of a service: the files of those that the deployment has
+// stopped, and the port of a new one.
+func (p *pass) noteSeen(s *api.ServiceReceipt, d *api.Deployment, spec *api.ServiceSpec) {
+	const most = 5
+	for q := range p.v.ProcessesOf(api.ServiceKey{App: d.App, Service: spec.Name}) {
+		seen := p.v.Seen(q)
+		if seen == nil || len(s.Warnings) >= most {
+			continue
+		}
+		if q.Live() {
+			if text := p.portWarning(d, spec, seen); text != "" && !slices.Contains(s.Warnings, text) {
+				s.Warnings = append(s.Warnings, text)
+			}
+			if seen.NotHTTP && spec.Routed() {
+				s.NotHTTP = spec.Port.Number
+			}
+		} else if len(seen.Strays) > 0 && !q.DrainSince.Before(d.Created) {
+			s.Warnings = append(s.Warnings, steps.StrayWarning(q, seen.Strays, spec))
+		}
+	}
+}
+
+// portWarning says what is wrong with the port of a copy; "" for nothing. One that is not in the manifest is worth
+// telling once, if the app has no URL at all.
+func (p *pass) portWarning(d *api.Deployment, spec *api.ServiceSpec, seen *api.Seen) string {
+	if wrong, advice := seen.PortAdvice(spec); wrong != "" {
+		return wrong + ". " + advice
+	}
+	r, _ := p.v.Release(d.Release) // it has the spec
+	if seen.Web == 0 || d.Previous != "" || !steps.Portless(r) {
+		return ""
+	}
+	return fmt.Sprintf("%s speaks HTTP on port %d, and the app has no URL. If it should have one, give it that port",
+		spec.Name, seen.Web)
 }

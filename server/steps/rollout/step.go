@@ -132,7 +132,7 @@ func (p *pass) forward(d api.Deployment) {
 	case d.Cancel:
 		p.startRollback(d, causeCancelled, nil)
 	case failure != nil:
-		p.startRollback(d, failure.Reason, failure)
+		p.fail(d, failure)
 	case p.move(d.Release) && p.settled(d.Release) && p.heldRelease == "" && !once.left:
 		d.Status, d.Ended, d.Cause = api.DeploySucceeded, p.in.Now, "every copy is ready"
 		d.Receipt = p.receipt(&d)
@@ -163,8 +163,7 @@ func (p *pass) progress(d api.Deployment) {
 	}
 	deadline, limit := p.deadline(d.Release, newest)
 	if !p.in.Now.Before(deadline) {
-		f := p.stalled(&d, limit)
-		p.startRollback(d, f.Reason, f)
+		p.fail(d, p.stalled(&d, limit))
 		return
 	}
 	p.wake = steps.Sooner(p.wake, deadline)

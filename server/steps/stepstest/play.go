@@ -31,6 +31,7 @@ const app api.AppName = "shop"
 //	        [volume] [overlap]      the services have a volume; a new copy may start beside the old one all the same
 //	        [watch=<seconds>]       how long a new copy must run before it is ready; 0 is the default of a manifest.
 //	                                Without it, 2 for services other than "web", which have no health check
+//	        [docker=<restart>]      the services run as under Docker
 //	        [idle]                  the services may have no copy
 //	sleep <service> · wake <service>   the last copy of a service stops, or a request waits for one
 //	traffic <old>/<errors> <new>/<errors>   what routers count of both releases each second, from now on
@@ -178,6 +179,8 @@ func (r *Rack) release(t *testing.T, name string, args []datadriven.CmdArg) {
 			timers = append(timers, timer(t, a.Vals))
 		case "canary":
 			base.Canary = canary(t, a.Vals)
+		case "docker":
+			base.Docker = api.Restart(a.Vals[0])
 		case "watch":
 			base.Watch = api.Seconds(number(t, a.Vals[0]))
 		case "idle", "agent", "singleton", "volume", "overlap":
@@ -208,6 +211,7 @@ func complete(spec, base *api.ServiceSpec, memory int) {
 	spec.Agent, spec.Singleton, spec.Minimum, spec.Maximum = base.Agent, base.Singleton, base.Minimum, base.Maximum
 	spec.Scale.Max, spec.Scale.Idle = base.Scale.Max, base.Scale.Idle
 	spec.Scale.Ask = api.Amount{CPU: 100, Memory: api.Bytes(memory) * api.MiB}
+	spec.Docker = base.Docker
 	spec.Health, spec.Drain, spec.Grace = health, drain, grace
 	if strings.HasPrefix(string(spec.Name), "resource-") {
 		spec.Resource = "postgres"
