@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/crane"
@@ -151,4 +153,22 @@ func withConfig(t *testing.T, image v1.Image, config v1.Config) *v1.ConfigFile {
 	file = file.DeepCopy()
 	file.OS, file.Architecture, file.Config = "linux", runtime.GOARCH, config
 	return file
+}
+
+// hasBaseImages ends a test whose Dockerfile names an image that the rack lacks, and would ask a public registry for.
+func hasBaseImages(t *testing.T, dir string) {
+	t.Helper()
+	files, _ := filepath.Glob(dir + "/*Dockerfile") // the pattern is well formed
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range regexp.MustCompile(`(?m)(?:^FROM |--from=)(\S+:\S+)`).FindAllStringSubmatch(string(text), -1) {
+			_, quick := configs[found[1]]
+			if _, more := moreConfigs[found[1]]; !quick && !more && !strings.HasPrefix(found[1], "golang:") {
+				t.Fatalf("%s needs %s, which the test does not make", file, found[1])
+			}
+		}
+	}
 }

@@ -57,6 +57,32 @@ func TestProposals(t *testing.T) {
 	}
 }
 
+// TestGenerators is the whole goal of slipway init: what nine generators write works without an edit. Those with a
+// database write to it, and get a second deployment that changes the schema.
+func TestGenerators(t *testing.T) {
+	need.Long(t)
+	names, err := filepath.Glob("testdata/generators/*.txtar")
+	if err != nil || len(names) != 9 {
+		t.Fatal(names, err)
+	}
+	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
+	baseImages(t, r)
+	r.BaseImages("postgres")
+	for _, file := range names {
+		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
+		t.Run(name, func(t *testing.T) {
+			app, err := txtar.ParseFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if name == "ruby-on-rails" {
+				t.Setenv("UNPACKED", need.Unpacked(t, "ruby-railties", "ruby-bundler", "ruby-activerecord"))
+			}
+			try(r.On(t), name, app)
+		})
+	}
+}
+
 // deployBare deploys an app twice from a directory without a manifest, and then lets init write the one of the rack.
 func deployBare(r *rig.Test, name string) {
 	app, err := txtar.ParseFile("testdata/" + name + ".txtar")
@@ -92,7 +118,9 @@ func deployBare(r *rig.Test, name string) {
 // line matches what an app needs or answers: "ENV NAME=VALUE", or "GET PATH TEXT", where the text can be a status.
 // "SET NAME=VALUE" between two requests deploys a new release, so that only what is in volumes and databases stays.
 // "VISIT PATH TEXT" is a page that is broken on purpose, and what slipway visit says of it.
-var line = regexp.MustCompile(`(?m)^(ENV|GET|SET|VISIT) (\S+) ?(.*)$`)
+// "DEPLOY N" deploys again with the files below N/ in the archive; with a text after it, that must fail and say so.
+// "ENV NAME FILE" takes the value from a file.
+var line = regexp.MustCompile(`(?m)^(DEPLOY|ENV|GET|SET|VISIT) (\S+) ?(.*)$`)
 
 // generator matches a command that writes an app, before the files of the archive are added.
 var generator = regexp.MustCompile(`(?m)^RUN (.*)$`)
@@ -122,16 +150,28 @@ func source(r *rig.Test, name string, app *txtar.Archive) (dir string) {
 	r.T.Helper()
 	dir = filepath.Join(r.Dir, name)
 	generate(r.T, dir, app)
+	addFiles(r.T, dir, app, "")
+	return dir
+}
+
+// step matches the start of the name of a file that comes with a later deployment.
+var step = regexp.MustCompile(`^\d/`)
+
+// addFiles writes the files of an archive whose names have a prefix that step matches, or none.
+func addFiles(t *testing.T, dir string, app *txtar.Archive, prefix string) {
+	t.Helper()
 	for _, f := range app.Files {
-		file := filepath.Join(dir, f.Name)
+		if step.FindString(f.Name) != prefix {
+			continue
+		}
+		file := filepath.Join(dir, strings.TrimPrefix(f.Name, prefix))
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			r.T.Fatal(err)
+			t.Fatal(err)
 		}
 		if err := os.WriteFile(file, f.Data, 0o644); err != nil {
-			r.T.Fatal(err)
+			t.Fatal(err)
 		}
 	}
-	return dir
 }
 
 // try deploys an app as a new user would, and asks it for its pages.
@@ -140,12 +180,13 @@ func try(r *rig.Test, name string, app *txtar.Archive) {
 	dir := source(r, name, app)
 	r.T.Log(r.Must("init", dir))
 	useDebian(r.T, filepath.Join(dir, "slipway.yml"))
+	hasBaseImages(r.T, dir)
 	r.Must("apps", "create", name)
 	defer func() { r.Must("apps", "delete", name, "--yes") }()
 	lines := line.FindAllStringSubmatch(string(app.Comment), -1)
 	for _, l := range lines {
 		if l[1] == "ENV" {
-			r.Must("env", "set", l[2], "-a", name)
+			r.Must("env", "set", assignment(r.T, dir, l[2], l[3]), "-a", name)
 		}
 	}
 	began := time.Now()
@@ -156,6 +197,11 @@ func try(r *rig.Test, name string, app *txtar.Archive) {
 		switch l[1] {
 		case "SET":
 			r.Must("env", "set", l[2], "--promote", "-a", name)
+		case "DEPLOY":
+			addFiles(r.T, dir, app, l[2]+"/")
+			if out, code := r.Slipway("deploy", dir, "-a", name); (code == 0) != (l[3] == "") || !strings.Contains(out, l[3]) {
+				r.T.Fatalf("deployment %s ends with %d; want %q:\n%s", l[2], code, l[3], out)
+			}
 		case "VISIT":
 			if out, code := r.Slipway("visit", l[2], "-a", name); code != 1 || !strings.Contains(out, l[3]) {
 				r.T.Errorf("the visit of %s ends with %d, without %q:\n%s", l[2], code, l[3], out)
@@ -174,6 +220,19 @@ func try(r *rig.Test, name string, app *txtar.Archive) {
 		r.T.Log(r.Must("visit", "-a", name))
 	}
 	stops(r, name)
+}
+
+// assignment returns NAME=VALUE for a line with ENV.
+func assignment(t *testing.T, dir, name, file string) string {
+	t.Helper()
+	if file == "" {
+		return name
+	}
+	value, err := os.ReadFile(filepath.Join(dir, file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return name + "=" + string(value)
 }
 
 // useDebian lets resources use the images from Debian packages, which may have other versions than the usual ones.

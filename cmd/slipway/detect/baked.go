@@ -37,3 +37,19 @@ func (n *node) replaceStandIns() {
 		}
 	}
 }
+
+// checkBaked warns of a server of SvelteKit that takes its variables from the build. It would keep the stand-ins.
+func (n *node) checkBaked() {
+	if !n.app.uses("@sveltejs/kit") {
+		return
+	}
+	for file, text := range n.sources(scriptEndings...) {
+		names := findAll(`import\s*\{([^{}]*)\}\s*from\s*["']\$env/static/private`, text)
+		for _, name := range findAll(`\b([A-Z][A-Z0-9_]+)`, strings.Join(names, ",")) {
+			u := n.about(name, file)
+			u.read, u.strict, u.baked = true, true, true
+			n.check("%s takes variables from the build, which does not know the rack's addresses and secrets: import "+
+				"them from $env/dynamic/private", file)
+		}
+	}
+}

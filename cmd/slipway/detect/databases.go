@@ -47,11 +47,6 @@ func isSQL(kind string) bool {
 // databases adds the databases and caches for the drivers of an app. Of several for SQL it takes one: the one that the
 // example settings name, or the Compose file, or else the first.
 func (l *detector) databases(found []driver) {
-	const byAddress = `(?:HasPrefix\([\w.]+, |\.starts_?[wW]ith\()["']mongodb` // one address chooses among the drivers
-	if slices.ContainsFunc(found, func(d driver) bool { return isSQL(d.kind) }) && l.inSource(byAddress) != "" &&
-		!matches(`MONGO`, strings.Join(sorted(l.uses), " ")) {
-		found = slices.DeleteFunc(found, func(d driver) bool { return d.kind == "mongodb" })
-	}
 	var sql []driver
 	for _, d := range found {
 		if isSQL(d.kind) && l.sqliteKept { // another platform has chosen that
@@ -63,7 +58,7 @@ func (l *detector) databases(found []driver) {
 		}
 	}
 	if len(sql) == 0 && !l.outside {
-		sql = l.unknownDriver(len(found)+len(l.compose.resources) == 0)
+		sql = l.unknownDriver()
 	}
 	if len(sql) > 0 && l.database() == nil {
 		at := slices.IndexFunc(sql, func(d driver) bool { return family(d.kind) == l.exampleDatabase() })
@@ -83,15 +78,11 @@ func (l *detector) databases(found []driver) {
 	}
 }
 
-// unknownDriver returns the database that an address shows, for an app without a driver that we know. alone says that
-// the app has no other place for its data.
-func (l *detector) unknownDriver(alone bool) []driver {
+// unknownDriver returns the database that an address shows, for an app without a driver that we know.
+func (l *detector) unknownDriver() []driver {
 	u := cmp.Or(l.uses["DATABASE_URL"], &use{})
-	if kind := find(`^(postgres|mysql).*@(?:`+local+`)`, u.example); kind != "" && l.inSource(`DATABASE_URL`) != "" {
+	if kind := find(`^(postgres|mysql).*@(?:`+local+`)`, u.example); kind != "" {
 		return []driver{{kind, "DATABASE_URL in " + u.from}}
-	}
-	if name := l.inSource(`["'](?:sqlite3?:.*\.db|[^\s"']*\w\.sqlite3?)["'?]`); name != "" && alone {
-		return []driver{{"sqlite", name}}
 	}
 	return nil
 }
@@ -189,46 +180,27 @@ func (l *detector) extendPostgres() {
 
 // checkDatabase says what stands between the app and its data.
 func (l *detector) checkDatabase() {
-	if l.database() == nil {
-		if l.sqlite && !l.sqliteKept && (l.own == nil || !slices.ContainsFunc(l.Services[0].Volumes,
-			func(v string) bool { return !matches(`(?i)upload|media|static|logs?$`, v) })) {
-			l.lacks = "a volume for SQLite"
-			l.check("the data of SQLite end with the process: put its file into a directory of its own, and add that " +
-				"under volumes in slipway.yml")
-		}
-		l.checkOtherTables()
+	if l.database() != nil {
+		l.extendPostgres()
+		l.checkTables()
 		return
 	}
-	l.extendPostgres()
-	if !l.wired {
-		l.lacks = "the address of the database"
-		l.check("no file reads the address of the database from a variable: make the app use DATABASE_URL, or "+
-			"DATABASE_HOST, _PORT, _USER, _PASS and _NAME%s", l.connectsIn())
+	forData := func(v string) bool { return !matches(`(?i)upload|media|static|logs?$`, v) }
+	if l.sqlite && !l.sqliteKept && (l.own == nil || !slices.ContainsFunc(l.Services[0].Volumes, forData)) {
+		l.check("the data of SQLite end with the process: once it has made its file, slipway status prints the line " +
+			"for slipway.yml that keeps it")
 	}
-	l.checkTLS()
-	l.checkTables()
 }
 
-// checkRedis warns of an app that will look for Redis on its own machine. Rails and Laravel read REDIS_URL themselves.
+// checkRedis leaves out the password for an app whose variables have the host of Redis, and none for that.
 func (l *detector) checkRedis() {
-	if l.resource("redis") == nil || l.which("Gemfile", "artisan") != "" {
-		return
-	}
-	l.checkRedisTLS()
 	gets := func(part string) bool {
 		return l.reads(part) || slices.ContainsFunc(sorted(l.env),
 			func(name string) bool { return strings.Contains(l.env[name].value, "${"+part+"}") })
 	}
-	name, _ := l.search(`(?m)^\s*(?:["']\w+["']:|\w+ =)\s*["']redis://(?:localhost|127\.0\.0\.1|redis)\b`, ".py")
-	switch {
-	case name != "" && matches(`settings`, name) && !strings.Contains(l.patch, "REDIS_URL"):
-		l.check("%s has the address of Redis: make it read REDIS_URL", name)
-	case gets("REDIS_URL") &&
-		!slices.ContainsFunc(sorted(l.env), func(name string) bool { return matches(redisPart, name) }):
-	case !gets("REDIS_HOST") && !gets("REDIS_URL"):
-		l.check("no file reads the address of Redis from a variable: make the app use REDIS_URL, or remove redis from slipway.yml")
-	case !gets("REDIS_PASS"):
-		l.resource("redis").Login = `{password: ""}`
+	if r := l.resource("redis"); r != nil && l.which("Gemfile", "artisan") == "" &&
+		gets("REDIS_HOST") && !gets("REDIS_URL") && !gets("REDIS_PASS") {
+		r.Login = `{password: ""}`
 		l.check("Redis has no password, as the app reads none: make it send REDIS_PASS, and remove login from slipway.yml")
 	}
 }

@@ -66,7 +66,6 @@ func (p *python) django(found []driver) {
 			p.extra = append(p.extra, "psycopg2-binary==2.8.6") // it fails with later ones
 		}
 	}
-	p.wired = fromURL || p.own == nil
 	p.web.Listens = !p.hasStartPage(find(`ROOT_URLCONF\s*=\s*["']([\w.]+)`, text), 0)
 	if p.database() == nil && breaksSQLite(p.list.packages["django"]) {
 		p.check("this version of Django breaks its tables in SQLite 3.26 and later, so saving fails: move the app to "+
@@ -92,8 +91,6 @@ func (p *python) django(found []driver) {
 	}
 	if p.hasUploads() {
 		p.keep("media", "/media", "uploads", "MEDIA_ROOT in "+p.settings)
-	} else if name := p.inSource(`models\.(?:Image|File)Field\(`); name != "" && !matches(`MEDIA_ROOT|STORAGE`, text) {
-		p.check("%s has uploads, which end with the process: set MEDIA_ROOT in %s, and run slipway init again", name, p.settings)
 	}
 	for _, name := range sorted(p.uses) {
 		if u := p.uses[name]; matches(`(?:^|_)DEBUG$`, name) && u.strict {

@@ -61,7 +61,7 @@ const dotnetDrivers = "postgres Npgsql\nmysql Pomelo MySql\nsqlite Sqlite\n" +
 func (d *dotnet) needs() {
 	d.decide("ASP.NET Core", d.project)
 	d.closed = d.own == nil
-	d.readUses(".cs", ".fs")
+	d.readSettings(".cs", ".fs")
 	used := func(name string) bool {
 		return d.mentions(`PackageReference Include="[\w.]*`+strings.ReplaceAll(name, ".", `\.`), ".csproj", ".fsproj")
 	}
@@ -193,7 +193,7 @@ COPY --from=build --chown=1000 /out .
 USER 1000
 CMD %s
 `, sdk, node, d.publish(), d.bundleStep(), version,
-		d.linkData(".cs")+"RUN chown 1000 .\n"+d.ownVolumes("1000"),
+		"RUN chown 1000 .\n"+d.ownVolumes("1000"),
 		dotnetPort, list([]string{"dotnet", name + ".dll"}))
 	d.serve(d, dotnetPort)
 	return nil
@@ -231,4 +231,15 @@ func (d *dotnet) port() (int, string) {
 		return port, from
 	}
 	return dotnetPort, "ASPNETCORE_URLS in the Dockerfile"
+}
+
+// withoutDevelopment returns a source without the blocks that only developers reach.
+func withoutDevelopment(text string) string {
+	const (
+		condition = `if *\([\w.]*(?:\.IsDevelopment\(\)|(?i:env) *(?:===? *["']dev\w*|!==? *["']prod\w*)["'])\)\s*`
+		block     = `\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\}`
+		python    = `\nif (?i:not (?:is_)?prod(?:uction)?):.*(?:\n+[ \t].*)*`
+	)
+	text = compiled(python).ReplaceAllString(text, "")
+	return compiled(condition+block).ReplaceAllString(text, "")
 }

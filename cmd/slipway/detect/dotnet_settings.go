@@ -68,7 +68,6 @@ func (d *dotnet) connect() {
 			case d.resource("mongodb") != nil && (matches(`(?i)mongo`, key) || d.database() == nil && !d.sqlite && !d.outside):
 				value = d.mongoURL()
 			case d.database() != nil:
-				d.wired = true
 				value = dotnetSQL
 			case d.sqlite && d.keepSQLite(name):
 				d.sqliteKept = true

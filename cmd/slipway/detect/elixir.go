@@ -36,7 +36,7 @@ const elixirDrivers = "postgres postgrex ash_postgres\nmysql myxql\nsqlite ecto_
 
 func (e *elixir) needs() {
 	e.closed = e.own == nil // a release has no mix
-	e.readUses(".exs", ".ex")
+	e.readSettings(".exs", ".ex")
 	for _, name := range strings.Fields("ECTO_IPV6 POOL_SIZE DNS_CLUSTER_QUERY MIX_TEST_PARTITION") {
 		delete(e.detector.uses, name)
 	}
@@ -125,7 +125,7 @@ func (e *elixir) image() error {
 	e.ignore = append(e.ignore, "_build", "deps", "assets/node_modules")
 	steps := "COPY . .\n"
 	if matches(`\{:\w+,`, e.mix) {
-		steps = "RUN mix local.hex --force && mix local.rebar --force\nCOPY . .\n" + e.assetTools() +
+		steps = "RUN mix local.hex --force && mix local.rebar --force\nCOPY . .\n" +
 			"RUN mix deps.get --only prod\n"
 	}
 	if matches(`FLY_|ECTO_IPV6`, e.code(flySettings)) {
@@ -150,21 +150,6 @@ CMD ["%s", "start"]
 		e.filesToRead(".ex")+e.ownVolumes("1000"), e.app)
 	e.serve(e, elixirPort)
 	return nil
-}
-
-// assetTools returns the steps that give the build those tools of assets.deploy which mix.exs has only for developers.
-func (e *elixir) assetTools() (steps string) {
-	const only = `\{:(tailwind|esbuild|dart_sass|bun), "[^"]*", (?:runtime: [^,}]*, )?` +
-		`only: (?::dev|\[:(?:dev|test)(?:, :(?:dev|test))?\])`
-	tasks := find(`"assets\.deploy": *\[([^\]]*)`, e.mix)
-	for _, found := range compiled(only).FindAllStringSubmatch(e.mix, -1) {
-		if strings.Contains(tasks, `"`+strings.TrimPrefix(found[1], "dart_")) {
-			e.decide(found[1]+" in the build", "assets.deploy in mix.exs")
-			with := find(`^(.*?", )`, found[0]) + "runtime: false"
-			steps += "RUN sed -i " + commandLine([]string{replacement(found[0], with), "mix.exs"}) + "\n"
-		}
-	}
-	return steps
 }
 
 func (e *elixir) port() (int, string) {

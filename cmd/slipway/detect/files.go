@@ -190,3 +190,44 @@ func (d *directory) mentions(pattern string, endings ...string) bool {
 func below(name, dir string) bool {
 	return dir == "." || name == dir || strings.HasPrefix(name, dir+"/")
 }
+
+// inProduction reports whether a source seems to be part of the app as it runs, and not of its tools.
+func inProduction(name string) bool {
+	if at := compiled(`src/main/(?:java|kotlin)/`).FindStringIndex(name); at != nil { // any package is, even com.example
+		name = name[:at[0]] + path.Base(name)
+	}
+	return !matches(aside+`|(?:^|/)(?:bin|seed\w*|migrations?|fixtures|mocks?|stories|locales?|lang|libs?/vendor)/|`+
+		`/env/development/|^lib/mix/|`+
+		`(?:^|(?:public|static|assets|wwwroot|js|admin)/(?:.*/)?)plugins/|`+
+		`(?:^|[/._-])(?:dev|development|local|test|testing|ci|seed\w*|stories|example|sample)[._-]|swagger|openapi|`+
+		`\.config\.\w+$|(?:^|/)(?:gulpfile|gruntfile|setup|fabfile|launchsettings|setupproxy|healthcheck)\.|\.\w*tests?/|compose|^[^/]*\.ya?ml$`, name)
+}
+
+// settingsFiles returns the files with settings that are not code.
+func (l *detector) settingsFiles() (names []string) {
+	for name := range l.sources(".json", ".toml", ".yaml", ".yml", ".properties", ".ini") {
+		if matches(`(?i)(?:^|/)(?:appsettings|application|config|settings|default)(?:[.-]prod\w*)?\.\w+$|`+
+			`^conf\w*/(?:prod\w*|base|app)\.\w+$`, name) && !matches(aside+`|^supabase/`, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// inSource returns the first source of the running app that matches a pattern, or "".
+func (l *detector) inSource(pattern string) string {
+	for name, text := range l.sources(programEndings...) {
+		if inProduction(name) && matches(pattern, text) {
+			return name
+		}
+	}
+	return ""
+}
+
+// hasCode reports whether a directory has programs, styles or templates, itself or one level down.
+func (l *detector) hasCode(dir string) bool {
+	return slices.ContainsFunc(l.glob(dir+"/*", dir+"/*/*"), func(name string) bool {
+		return slices.Contains(programEndings, path.Ext(name)) && path.Base(name) != "index.php" ||
+			matches(`\.(?:css|erb|ejs|twig)$`, name)
+	})
+}

@@ -141,7 +141,7 @@ var plainBuilders = []framework{
 	{name: "quasar", pages: "dist/spa", spa: true}, {name: "sirv-cli", pages: "public", spa: true},
 }
 
-// svelteKit builds a server with the adapter for Node, also if the app names one for another platform.
+// svelteKit builds a server with the adapter for Node, also if the app leaves the choice to adapter-auto.
 func (n *node) svelteKit(p packageJSON, config string) *framework {
 	f := &framework{name: "@sveltejs/kit", dev: viteDev, build: "vite build",
 		start: "src/routes/+page.svelte src/routes/(*)/+page.svelte"}
@@ -161,7 +161,7 @@ func (n *node) svelteKit(p packageJSON, config string) *framework {
 		f.pages, f.spa = cmp.Or(find(`\bpages:\s*["']([\w/.-]+)["']`, config), "build"), matches(`fallback:\s*["']`, config)
 	case adapter == "svelte-adapter-bun":
 		f.server = "bun build/index.js"
-	case matches(`adapter-(?:auto|vercel|netlify)$`, adapter) && !older(p.version("@sveltejs/kit"), "1"):
+	case adapter == "@sveltejs/adapter-auto" && !older(p.version(adapter), "3.2"):
 		f.adapter, f.swapped = "@sveltejs/adapter-node", adapter
 	case adapter != "@sveltejs/adapter-node":
 		f.refusal = "this app of SvelteKit has no adapter for Node; add one with: npx sv add sveltekit-adapter"
@@ -237,20 +237,19 @@ export default { ...app, adapter: node({ mode: "standalone" }) };
 EOF
 `
 	}
-	return "RUN " + add + " " + f.adapter + "@" + version + " && \\\n    sed -i 's," + f.swapped + "," + f.adapter +
-		",' *.config.*\n"
+	// This is the only platform for which adapter-auto takes the adapter for Node.
+	return "RUN " + add + " " + f.adapter + "@" + version + "\nARG GCP_BUILDPACKS=true\n"
 }
 
-// unbake returns the step that makes a server of SvelteKit read its secrets when it runs. The build does not know the
-// address of the database, and an image is no place for secrets.
-func (n *node) unbake() string {
-	if len(n.unbaked) == 0 {
-		return ""
+// endSvelteKit lets a server of SvelteKit end after its last request. Its connections to a database would keep it.
+func (n *node) endSvelteKit() {
+	rest, isNode := strings.CutPrefix(n.server, "node ")
+	if !isNode || !n.app.uses("@sveltejs/kit") || len(n.Resources) == 0 {
+		return
 	}
-	n.decide("private variables are read when the app runs", "$env/static/private in "+n.unbaked[0])
-	words := []string{`s,import\s*(\{[^{}]*\})\s*from\s*.\$env/static/private.,const \1 = process.env,g`}
-	for _, name := range n.unbaked {
-		words = append(words, "/app/"+name)
-	}
-	return "RUN sed -i -z -E " + commandLine(words) + "\n"
+	n.server = "node --require ./.rack/exit.cjs " + rest
+	n.helpers += `COPY <<"EOF" ` + path.Join("/app", n.app.dir, ".rack/exit.cjs") + `
+process.on("sveltekit:shutdown", () => setTimeout(process.exit, 3000).unref());
+EOF
+`
 }

@@ -144,31 +144,3 @@ func (l *detector) nodeBeside(needed bool) (node, packages string) {
 		" /usr/local/lib/node_modules /usr/local/lib/node_modules\n" +
 		"RUN for p in npm npx; do ln -sf ../lib/node_modules/npm/bin/$p-cli.js /usr/local/bin/$p; done\n", packages
 }
-
-// checkAssets names a style or script that pages load and git ignores, if the image has no step that could make it.
-func (l *detector) checkAssets() {
-	const (
-		loads  = `<(?:link|script)\b[^>\n]*?["'](?:@\{)?/?(\w[\w./-]*\.(?:css|js))["'?}]`
-		builds = `(?m)\b(?:npm|yarn|pnpm|bun) run\b|precompile|assets\.deploy|asset-map|dotnet|hugo|jekyll`
-		// plugins are those with which Maven and Gradle build pages.
-		plugins = `(?i)frontend|node|npm|yarn|vaadin|quinoa|web-bundler|sass|wro4j|tailwind|exec`
-	)
-	if matches(plugins, l.code(l.glob("pom.xml", "*/pom.xml", "build.gradle*", "*/build.gradle*")...)) {
-		return
-	}
-	if l.own != nil || matches(builds, l.Dockerfile) || matches(`"(?:postinstall|prepare)"`, l.read("package.json")) {
-		return
-	}
-	for name, text := range l.sources(slices.Concat(pageEndings, strings.Fields(".templ .tmpl .gohtml .twig .php"))...) {
-		page := inProduction(strings.Replace(name, "templates/", "", 1)) // servers have their pages there
-		for _, file := range findAll(loads, when(page, text)) {
-			ignored := `(?m)(?:^|/)(?:` + regexp.QuoteMeta(path.Base(file)) + `|` + regexp.QuoteMeta(path.Dir(file)) + `)[/*]*$`
-			if (matches(ignored, l.read(".gitignore")) || strings.Contains(file, "bower_components")) &&
-				l.which(file, "*/"+file, "*/*/"+file, "*/*/*/"+file, "src/main/*/*/"+file) == "" &&
-				!strings.Contains(strings.Join(l.Checks, " "), file) {
-				l.check("%s loads %s, which is not in the source: add the step that makes it to the Dockerfile", name, file)
-				return
-			}
-		}
-	}
-}

@@ -107,7 +107,7 @@ func (g *golang) imports(module string) bool {
 }
 
 func (g *golang) needs() {
-	g.readUses(".go")
+	g.readSettings(".go")
 	found := drivers(goDrivers, "go.mod", g.imports)
 	if imported := slices.DeleteFunc(slices.Clone(found), func(d driver) bool {
 		return !g.mentions(`"`+regexp.QuoteMeta(strings.TrimSuffix(d.from, " in go.mod")), ".go")
@@ -121,9 +121,6 @@ func (g *golang) needs() {
 	}
 	g.migrations()
 	g.answers(".go")
-	g.patch += g.leaveLoopback(`(?:Listen\w*|Run|Start|Server\{\s*Addr:|\b(?:addr|address|(?:listen|server|`+
-		`http)Addr) :?=)`+
-		`\(?\s*(?:"tcp", )?(?:fmt\.Sprintf\()?"(localhost|127\.0\.0\.1):`, ".go")
 }
 
 // opened leaves out the drivers for SQL that the source only imports, if it names those that it opens.
@@ -142,24 +139,9 @@ func (g *golang) opened(found []driver) []driver {
 	return slices.DeleteFunc(found, func(d driver) bool { return isSQL(d.kind) && !named(d) })
 }
 
-// migrateCommand matches a source with a subcommand for the migrations. The server does not run that.
-const migrateCommand = `Command\{\s*(?:Use|Name):\s*"migrate\b`
-
-// migrations runs the program or subcommand of the source that makes the tables, if the server does not.
+// migrations runs the program of the source that makes the tables.
 func (g *golang) migrations() {
-	if g.database() == nil && !g.sqlite || g.migrates() || g.makesTables() {
-		return
-	}
-	program := g.name(g.dir)
-	if g.own != nil {
-		program = find(`^([\w./-]+) server?$`, g.own.start)
-	}
-	const choices = `args\[|Args\b|Flags\b|"up"|(?i:migrate\w*)\.AddCommand` // then it is not known what to type
-	if name, _ := g.search(migrateCommand+`"`, ".go"); name != "" && program != "" && !matches(choices, g.code(name)) &&
-		len(g.goPrograms()) == 1 {
-		g.migrate(program+" migrate", name)
-	}
-	if g.own != nil {
+	if g.database() == nil && !g.sqlite || g.migrates() || g.own != nil {
 		return
 	}
 	for name, text := range g.sources(".go") {
@@ -190,7 +172,7 @@ func (g *golang) image() error {
 	for _, dir := range slices.Compact(slices.Sorted(slices.Values(append(g.others, g.dir)))) {
 		targets = append(targets, cmp.Or(when(dir == ".", "."), "./"+dir))
 	}
-	writes := g.linkData(".go") + writable +
+	writes := writable +
 		when(g.imports("github.com/joho/godotenv") && len(g.dotenv) == 0, "RUN touch .env\n") // programs insist on it
 	if command, _ := g.webCommand(); strings.HasPrefix(command+" ", "./"+g.name(g.dir)+" ") {
 		writes += "RUN ln -s bin/" + g.name(g.dir) + " .\n"
@@ -210,7 +192,7 @@ COPY --from=build /out bin
 %s%s%sENV PATH=/app/bin:$PATH
 USER 1000
 CMD %s
-`, version, tool+g.modules()+g.patch, assets+g.swagger()+g.generated(assets != ""),
+`, version, tool+g.modules(), assets+g.swagger()+g.generated(assets != ""),
 		build, commandLine(targets), files+migrations, writes,
 		g.ownVolumes("1000"), list(g.command()))
 	if command, _ := g.webCommand(); command == "" && !g.mentions(`[lL]isten\w*\(|\.Run\(|\.Start\w*\(|\.Serve\(`, ".go") {
@@ -290,8 +272,7 @@ func (l *detector) filesToRead(ending string) (steps string) {
 			continue
 		}
 		stem := when(matches(`^(?:config|app|settings|Rocket)\.(?:ya?ml|toml|json|env|ini)$|`+
-			`^(?:templates|views|static|public|assets|locales|conf)$`, name) ||
-			strings.Contains(l.atStart, "/app/"+name+"/"), "|.") // frameworks know these
+			`^(?:templates|views|static|public|assets|locales|conf)$`, name), "|.") // frameworks know these
 		if from, _ := l.search("[\"`](?:file:/*|%s/|\\{\\}/)?(?:\\./)?"+
 			regexp.QuoteMeta(name)+"[\"`/]"+stem, ending); from != "" {
 			steps += fmt.Sprintf("COPY %s %[1]s\n", name)
@@ -326,10 +307,6 @@ func (g *golang) port() (int, string) {
 		}
 	}
 	if port, from := g.variablePort(goPort); port != 0 {
-		return port, from
-	}
-	if port, from := g.sourcePort(`"(?:0\.0\.0\.0)?:(\d{2,5})"|(?i:"port", |\bport\s*:?= )"?(\d{4,5})\b`,
-		".go"); port != 0 {
 		return port, from
 	}
 	for _, name := range g.glob("config.*", "conf*/config.*", "conf*/app.*", "conf*/prod*", "conf*/*.y*ml") {

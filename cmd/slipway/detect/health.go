@@ -2,7 +2,6 @@ package detect
 
 import (
 	"cmp"
-	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -47,26 +46,6 @@ func (l *detector) healthAt(page, from string) {
 		l.web.Health = page
 		l.decide("health check "+page, from)
 	}
-}
-
-// callsItself returns the source of a health page that asks the host of its request, or "". In the first deployment,
-// nothing answers there until that page has.
-func (l *detector) callsItself(page string) string {
-	const calls = `(?is)(?:["'](?:x-forwarded-)?host["']|headers\.host|req(?:uest)?\.(?:host|base_url)).{0,400}` +
-		`(?:\bfetch|axios\.\w+|(?:https?|requests|httpx)\.(?:get|head))\(`
-	if len(page) < 2 {
-		return ""
-	}
-	for name, text := range l.sources(programEndings...) {
-		near := find(`(?s)["']`+regexp.QuoteMeta(page)+`["'](.{0,500})`, text)
-		if matches(`/`+regexp.QuoteMeta(path.Base(page))+`[./]`, name) {
-			near = text
-		}
-		if matches(calls, near) {
-			return name
-		}
-	}
-	return ""
 }
 
 // portIn returns the first port in a text that can be that of a web server. The group of the pattern is its number.
@@ -125,9 +104,6 @@ func (l *detector) serve(s stack, usual int) {
 		if port == 0 && e.port != 0 {
 			port, from = e.port, e.file
 		}
-	}
-	if port == 0 {
-		port, from = l.readmePort()
 	}
 	if port == 0 {
 		port, from = usual, "the usual one"

@@ -87,7 +87,7 @@ func jdbcURL(kind string) string {
 
 func (j *java) needs() {
 	j.decide("Spring Boot", j.file)
-	j.readUses(".properties", ".yml", ".yaml")
+	j.readSettings(".properties", ".yml", ".yaml")
 	found := drivers(javaDrivers, j.file, func(name string) bool { return strings.Contains(j.text, name) })
 	j.profile = cmp.Or(when(len(j.settings("prod")) > 0, "prod"), when(len(j.settings("production")) > 0, "production"))
 	named := family(find(`jdbc:(\w+):`, j.property("spring.datasource.url")))

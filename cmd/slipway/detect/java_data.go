@@ -16,7 +16,7 @@ func (j *java) connect() {
 			}
 		}
 		kind := cmp.Or(when(j.databaseIs("mysql") && strings.Contains(j.text, "mysql-connector"), "mysql"), r.Type)
-		j.wired, j.ownSettings = true, true
+		j.ownSettings = true
 		j.set("SPRING_DATASOURCE_URL", jdbcURL(kind), from)
 		j.set("SPRING_DATASOURCE_USERNAME", "${DATABASE_USER}", from)
 		j.set("SPRING_DATASOURCE_PASSWORD", "${DATABASE_PASS}", from)
@@ -115,7 +115,7 @@ func (j *java) runScripts() {
 func (j *java) keepUploads() {
 	for _, name := range sorted(j.settings("")) {
 		if j.own == nil && matches(`(?i)(?:upload|storage)[\w.-]*(?:dir|directory|path|location|folder)$`, name) &&
-			!strings.HasPrefix(name, "spring.") && j.inSource(savesUploads) != "" {
+			!strings.HasPrefix(name, "spring.") {
 			j.keep("uploads", "/uploads", "uploads", name+" in the settings")
 			j.set(propertyVariable(name), "/uploads/", "the volume uploads")
 			return

@@ -62,7 +62,7 @@ redis quarkus-redis micronaut-redis jedis`
 
 func (v *jvm) needs() {
 	v.decide(v.framework, v.file)
-	v.readUses(".java", ".kt", ".properties", ".yml", ".yaml", ".conf")
+	v.readSettings(".java", ".kt", ".properties", ".yml", ".yaml", ".conf")
 	v.databases(drivers(jvmDrivers, v.file, func(name string) bool { return strings.Contains(v.text, name) }))
 	if v.framework == "Tomcat" {
 		v.workdir = "/usr/local/tomcat"
@@ -114,7 +114,8 @@ func (v *jvm) quarkus() {
 
 // dataSource tells the framework where the database is. Variables win over its settings.
 func (v *jvm) dataSource(prefix, name, url string) {
-	v.wired, v.ownSettings, v.ownTables = true, true, matches(`hibernate|micronaut-data`, v.text)
+	v.ownSettings = true
+	v.ownTables = matches(`hibernate|micronaut-data`, v.text)
 	for key, value := range v.settings("") { // what the settings would have read instead
 		if propertyVariable(strings.TrimPrefix(key, "%prod.")) == prefix+name {
 			delete(v.uses, find(`\$\{(\w+)`, value))

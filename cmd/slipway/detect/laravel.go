@@ -28,9 +28,6 @@ func (p *php) laravel(found []driver) {
 	p.web.Listens = !matches(`Route::(?:get|view|inertia)\(\s*["']/["']`, p.code("routes/web.php"))
 	if p.own == nil {
 		p.keep("storage", "/var/www/html/storage/app", "SQLite and uploads", "Laravel")
-	} else if name := p.inSource(`->store(?:As|Publicly)?\(["']|Storage::put`); name != "" && len(p.web.Volumes) == 0 {
-		p.lacks = "a volume for uploads"
-		p.check("%s saves uploads, which end with the process: add storage/app under volumes in slipway.yml", name)
 	}
 	if p.has("database/migrations") && (p.database() != nil || p.own == nil) {
 		p.migrate("php artisan migrate --force", "database/migrations")
@@ -80,7 +77,6 @@ func (p *php) laravelVariables(example map[string]string) {
 		}
 	}
 	if r := p.database(); r != nil {
-		p.wired = true
 		p.set("DB_CONNECTION", cmp.Or(when(p.databaseIs("postgres"), "pgsql"), "mysql"), from)
 		for _, part := range strings.Fields("HOST PORT DATABASE USERNAME PASSWORD") {
 			p.declare("DB_"+part, variable{value: resourcePart("DATABASE", part)})
@@ -90,25 +86,17 @@ func (p *php) laravelVariables(example map[string]string) {
 		p.set("DB_CONNECTION", "sqlite", from)
 		p.set("DB_DATABASE", "/var/www/html/storage/app/database.sqlite", from)
 	}
-	if p.mentions(`Mail::|->notify\(|implements .*MustVerifyEmail|Password::send|Features::resetPasswords`, ".php") {
-		p.check("the app sends mail: set MAIL_MAILER and the other variables of config/mail.php with slipway env set")
-	}
 }
 
 // laravelReads notes the variables that the authors have added to those of a new app.
 func (p *php) laravelReads() {
 	for name, text := range p.sources(".php") {
-		for line := range strings.Lines(when(matches(`^(?:app|routes)/|^config/(?:services|database)\.php`, name), text)) {
+		for line := range strings.Lines(when(matches(`^config/(?:services|database)\.php`, name), text)) {
 			const usual = `^(?:APP|DB|DATABASE|MYSQL_ATTR|REDIS|MAIL\w*|POSTMARK|RESEND|AWS|SES|SLACK|SPARKPOST)_`
 			if variable := find(`\benv\(["'](\w+)`, line); variable != "" && !matches(usual, variable) &&
 				(!strings.HasPrefix(variable, "STRIPE") || matches(`stripe|cashier`, p.read("composer.json"))) {
 				p.readLine(name, line, false)
 			}
-		}
-	}
-	if name := p.inSource(`disk\(["']s3["']\)`); name != "" {
-		for _, variable := range strings.Fields("AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_DEFAULT_REGION AWS_BUCKET") {
-			p.about(variable, name).bare = true
 		}
 	}
 }

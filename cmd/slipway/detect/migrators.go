@@ -33,7 +33,7 @@ var migrators = []migrator{
 // the tool, and the one that copies the files. list is the file with the program's packages.
 func (l *detector) migrateWithTool(list string) (build, files string) {
 	file := when(l.sqliteKept && list != "go.mod", l.env["DATABASE_URL"].value) // of SQLite
-	if l.database() == nil && file == "" || l.migrates() || l.makesTables() {
+	if l.database() == nil && file == "" || l.migrates() {
 		return "", ""
 	}
 	for _, m := range migrators {

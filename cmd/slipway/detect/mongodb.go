@@ -11,17 +11,9 @@ func (l *detector) mongoURL() string {
 		when(l.hasTransactions(), "&directConnection=true")
 }
 
-// mongoParts are the parts of that address.
-var mongoParts = map[string]string{"HOST": "mongodb", "PORT": "27017", "USER": "app", "PASS": "${MONGO_ROOT_PASSWORD}"}
-
-// joinsMongo reports whether the app makes an address from such parts, with which it logs in at the database admin.
-func (l *detector) joinsMongo() bool {
-	return l.inSource("mongodb://[%${][^@\\s]*@[%${][^/\\s]*(?:/?[\"'`]|\\S*authSource=admin)") != ""
-}
-
 // hasTransactions reports whether the app needs them of MongoDB, which has them only as a replica set.
 func (l *detector) hasTransactions() bool {
-	return l.mentions(`provider\s*=\s*"mongodb"`, ".prisma") || l.mentions(`\.startSession\(`, scriptEndings...)
+	return l.mentions(`provider\s*=\s*"mongodb"`, ".prisma")
 }
 
 // The commands for a replica set of one server. It wants a key for its members, and the first check founds it.
@@ -57,9 +49,13 @@ func (l *detector) mongoService() {
 	}
 	l.Resources = slices.DeleteFunc(l.Resources, func(r Resource) bool { return r.Name == "mongodb" })
 	l.generate("MONGO_ROOT_PASSWORD", 0, "MongoDB")
-	if !l.hasValue(l.mongoURL()) && !l.hasValue(mongoParts["PASS"]) {
-		l.lacks = "the address of MongoDB"
+	if !l.hasValue(l.mongoURL()) {
 		l.set("MONGODB_URL", l.mongoURL(), "MongoDB")
-		l.check("no file reads the address of MongoDB from a variable: make the app use MONGODB_URL%s", l.connectsIn())
+		l.check("the app gets the address of MongoDB in MONGODB_URL: rename that in slipway.yml if it reads another")
 	}
+}
+
+// hasValue reports whether a variable of the manifest has a value.
+func (l *detector) hasValue(value string) bool {
+	return slices.ContainsFunc(sorted(l.env), func(name string) bool { return l.env[name].value == value })
 }

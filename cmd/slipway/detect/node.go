@@ -22,6 +22,8 @@ type node struct {
 	server, from string
 	// compile is what builds the app before it starts, if package.json has that and no script for the build.
 	compile string
+	// helpers are steps that add files of ours to the image.
+	helpers string
 	// apart says that the app is in a directory with its own lock file, and no member of a workspace.
 	apart bool
 }
@@ -95,7 +97,7 @@ func (n *node) base() string {
 	bin := path.Join("/app", n.app.in("node_modules/.bin")) + when(n.app.dir != ".", ":/app/node_modules/.bin")
 	steps := "FROM " + image + " AS base\nWORKDIR /app\nENV PATH=" + bin + ":$PATH\n" + n.commandTools() +
 		n.install()
-	steps += n.patch + when(n.app.dir != ".", "WORKDIR "+path.Join("/app", n.app.dir)+"\n")
+	steps += n.helpers + when(n.app.dir != ".", "WORKDIR "+path.Join("/app", n.app.dir)+"\n")
 	for _, p := range append([]packageJSON{n.app}, n.parts...) {
 		if p.uses("prisma") && !strings.Contains(p.script("postinstall"), "prisma generate") {
 			n.decide("prisma generate", "prisma in "+p.in("package.json"))
@@ -108,11 +110,7 @@ func (n *node) base() string {
 
 func (n *node) image() error {
 	n.ignoreBuilt()
-	if !n.pages && n.framework == nil {
-		port, _ := n.port()
-		n.relink(port)
-	}
-	n.patchTLS()
+	n.endSvelteKit()
 	base := n.base()
 	if n.pages {
 		n.pagesImage(base)
@@ -124,13 +122,13 @@ func (n *node) image() error {
 	const env = "NODE_ENV=production HOST=0.0.0.0"
 	build := n.buildFrontends(when(n.apart, n.app.dir), scriptEndings...) + n.build()
 	if f := n.framework; f != nil {
-		build = f.prepare(n) + n.unbake() + build +
+		build = f.prepare(n) + build +
 			when(f.writes != "", "RUN mkdir -p "+f.writes+" && chown -R 1000 "+f.writes+"\n")
 	}
 	if n.app.uses("@nestjs/core") && matches(`^node dist/main`, n.server) { // with sources beside src, it ends up there
 		build += "RUN [ -e dist/main.js ] || ln -s src/main.js dist/main.js\n"
 	}
-	build += n.linkData(scriptEndings...) + when(n.framework == nil || n.sqlite || n.atStart != "", writable)
+	build += n.linkPrisma() + when(n.framework == nil || n.sqlite, writable)
 	if matches(`dotenv|env-cmd|--env-file`, n.read(n.app.in("package.json"))) && len(n.dotenv) == 0 { // some insist
 		base += "RUN touch .env\n"
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"strings"
 )
 
 // nodeDrivers are the packages for each kind of database. The package mysql cannot log in to MySQL 8.
@@ -17,7 +18,7 @@ redis redis ioredis bull bullmq connect-redis`
 
 func (n *node) needs() {
 	n.workdir, n.origin = path.Join("/app", n.app.dir), n.app.dir
-	n.readUses(scriptEndings...)
+	n.readSettings(scriptEndings...)
 	if n.pages {
 		n.checkPages()
 		n.checkRoutes()
@@ -33,10 +34,6 @@ func (n *node) needs() {
 	if schema, kind := n.prismaSchema(); schema != "" {
 		found = slices.DeleteFunc(found, func(d driver) bool { return isSQL(d.kind) })
 		found = append(found, driver{family(kind), schema})
-	} else if name, _ := n.search(`["'](?:bun|node):sqlite["']`, scriptEndings...); name != "" {
-		found = append(found, driver{"sqlite", name})
-	} else if name, _ := n.search(`drizzle-orm/bun-sql["']`, scriptEndings...); name != "" {
-		found = append(found, driver{"postgres", name})
 	}
 	if at := slices.IndexFunc(hostedDrivers, uses); at >= 0 &&
 		!slices.ContainsFunc(found, func(d driver) bool { return isSQL(d.kind) }) {
@@ -49,14 +46,15 @@ func (n *node) needs() {
 	n.variables()
 	n.volumes()
 	n.packageVariables("package.json", func(name string) bool { return n.app.uses(name) })
-	n.loginVariables()
+	n.checkBaked()
 	n.migrations(packages)
 	if n.framework == nil {
 		n.answers(scriptEndings...)
-		n.patch += n.openUp() + n.trustRouters()
+		if strings.Contains(n.server+n.ownStart(), "fastify start") {
+			n.set("FASTIFY_ADDRESS", "0.0.0.0", "fastify start listens on localhost")
+		}
 	} else {
 		n.web.Listens = !n.framework.hasStart(n)
-		n.checkLateFiles()
 	}
 }
 
@@ -113,20 +111,5 @@ func (n *node) volumes() {
 	if n.app.uses("@strapi/strapi", "payload") && n.own != nil && len(n.web.Volumes)+len(n.own.volumes) == 0 {
 		n.lacks = "a volume for uploads"
 		n.check("uploads end with the process: add their directory under volumes in slipway.yml")
-	}
-}
-
-// checkLateFiles names a source that saves files among those of the site. Only the server for developers finds them
-// there: the one for production knows the files that its build or its start has seen.
-func (n *node) checkLateFiles() {
-	dirs := map[string]string{"@sveltejs/kit": "static", "next": "public", "nuxt": "public", "astro": "public"}
-	dir := dirs[n.framework.name]
-	for name, text := range n.sources(scriptEndings...) {
-		if dir != "" && inProduction(name) && matches(`\b(?:writeFile(?:Sync)?|createWriteStream)\(`, text) &&
-			matches(`(?i)formData|multipart|upload`, text) && matches("[\"'`}](?:\\.?/)?"+dir+"[/\"'`]", text) {
-			n.doubt("%s saves uploads in %s, and %s does not serve new files from there in production: add a route that "+
-				"reads them", name, dir, n.framework.name)
-			return
-		}
 	}
 }

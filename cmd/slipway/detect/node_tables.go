@@ -9,8 +9,7 @@ import (
 
 // migrations finds the command that makes the tables.
 func (n *node) migrations(packages []packageJSON) {
-	if n.database() == nil && !n.sqlite || !n.hasTools() || matches(`migrat|db[ :]push`, n.server) ||
-		n.inSource(`migrationsRun: *true`) != "" { // TypeORM then runs them at each start
+	if n.database() == nil && !n.sqlite || !n.hasTools() || matches(`migrat|db[ :]push`, n.server) {
 		return
 	}
 	for _, p := range packages {
@@ -31,12 +30,28 @@ func (n *node) migrations(packages []packageJSON) {
 	}
 }
 
-func (n *node) migration(p packageJSON) (command, from string) {
-	has := func(patterns ...string) bool {
-		return slices.ContainsFunc(patterns, func(pattern string) bool { return n.which(p.in(pattern)) != "" })
+// nodeMigrator is a package that runs migrations, if the app has one of some files.
+type nodeMigrator struct{ name, files, command string }
+
+// frameworkMigrators go before a script of the app, and otherMigrators after it.
+var (
+	frameworkMigrators = []nodeMigrator{
+		{"@nuxthub/core", "server/db/migrations", "nuxt db migrate"},
+		{"@adonisjs/lucid", "ace.js", "node build/ace.js migration:run --force"},
+		{"@adonisjs/lucid", "package.json", "node build/ace migration:run --force"},
 	}
+	otherMigrators = []nodeMigrator{
+		{"sequelize-cli", "migrations */migrations */*/migrations", "sequelize db:migrate"},
+		{"knex", "knexfile.*js knexfile.ts", "knex migrate:latest"},
+		{"node-pg-migrate", "migrations", "node-pg-migrate up"},
+		{"payload", "src/migrations", "payload migrate"},
+	}
+)
+
+// migration returns the command that makes the tables of a package, and what tells it.
+func (n *node) migration(p packageJSON) (command, from string) {
 	switch {
-	case p.uses("prisma") && has("prisma/migrations", "*/prisma/migrations", "prisma/*/migrations"):
+	case p.uses("prisma") && n.within(p, "prisma/migrations */prisma/migrations prisma/*/migrations") != "":
 		return "prisma migrate deploy" + n.schemaFlag(p), "the migrations of Prisma"
 	case p.uses("prisma") && n.mentions(`datasource`, ".prisma"): // it refuses a change that loses data
 		return "prisma db push" + when(older(p.version("prisma"), "7"), " --skip-generate") + n.schemaFlag(p),
@@ -45,33 +60,46 @@ func (n *node) migration(p packageJSON) (command, from string) {
 		n.check("the database starts empty, and the client of Prisma is not generated: add the package prisma, and run " +
 			"slipway init again")
 		return "", ""
-	case p.uses("drizzle-kit") && !older(p.version("drizzle-kit"), "0.21") && has("drizzle.config.*"):
-		if n.mentions(`"entries"`, ".json") {
-			return "drizzle-kit migrate", "the migrations of Drizzle"
-		}
-		return "drizzle-kit push", "Drizzle without migrations" // it does not lose data unasked
-	case p.uses("drizzle-kit") && strings.Contains(p.script("db:push"), "push:") && !n.mentions(`"entries"`, ".json"):
-		return n.installer.run("db:push"), "Drizzle without migrations"
-	case p.uses("@nuxthub/core") && !older(p.version("@nuxthub/core"), "0.10") && has("server/db/migrations"):
-		return "nuxt db migrate", "@nuxthub/core in package.json"
-	case p.uses("@adonisjs/lucid"):
-		return "node build/ace" + when(!older(p.version("@adonisjs/core"), "6"), ".js") + " migration:run --force",
-			"@adonisjs/lucid in package.json"
+	case p.uses("drizzle-kit") && n.within(p, "drizzle.config.*") != "":
+		return n.drizzle(p)
+	}
+	if command, from = n.migrator(p, frameworkMigrators); command != "" {
+		return command, from
 	}
 	if name := n.migrationScript(p); name != "" {
 		return n.installer.run(name), "scripts." + name + " in package.json"
 	}
-	switch {
-	case p.uses("sequelize-cli") && has("migrations", "*/migrations", "*/*/migrations"):
-		return "sequelize db:migrate", "sequelize-cli in package.json"
-	case p.uses("knex") && has("knexfile.*js", "knexfile.ts"):
-		return "knex migrate:latest", "the knexfile"
-	case p.uses("node-pg-migrate") && has("migrations"):
-		return "node-pg-migrate up", "node-pg-migrate in package.json"
-	case p.uses("payload") && has("src/migrations"):
-		return "payload migrate", "payload in package.json"
+	return n.migrator(p, otherMigrators)
+}
+
+func (n *node) migrator(p packageJSON, all []nodeMigrator) (command, from string) {
+	for _, m := range all {
+		if p.uses(m.name) && n.within(p, m.files) != "" {
+			return m.command, m.name + " in package.json"
+		}
 	}
 	return "", ""
+}
+
+// within returns the first file of a package that matches one of some patterns, or "".
+func (n *node) within(p packageJSON, patterns string) string {
+	for pattern := range strings.FieldsSeq(patterns) {
+		if name := n.which(p.in(pattern)); name != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// linkPrisma returns the step that keeps a file of SQLite whose path is in the schema: a link there leads into a volume.
+func (n *node) linkPrisma() string {
+	schema, _ := n.prismaSchema()
+	file := find(`url *= *"file:([\w.][\w./-]*)`, n.code(schema))
+	if file == "" || n.sqliteKept || n.origin != "." {
+		return ""
+	}
+	n.sqliteKept = n.keepSQLite(schema)
+	return link(path.Join(path.Dir(schema), file))
 }
 
 // prismaSchema returns the schema of Prisma and its kind of database. Of several, that is the one that Prisma takes,
@@ -125,17 +153,9 @@ func (n *node) migrationScript(p packageJSON) (found string) {
 		case matches(other, s.scalar):
 		case matches(named, s.key):
 			return s.key
-		case matches(`migration:run|migrate:latest`, s.scalar) || n.onlyAddsTables(p, s.scalar):
+		case matches(`migration:run|migrate:latest`, s.scalar):
 			found = cmp.Or(found, when(!matches(more, s.key+" "+s.scalar), s.key))
 		}
 	}
 	return found
-}
-
-// onlyAddsTables reports whether a command runs a script that adds the missing tables, and changes no rows.
-func (n *node) onlyAddsTables(p packageJSON, command string) bool {
-	file := p.in(find(`^(?:node|tsx|bun|ts-node) (\S+)$`, command))
-	file = n.which(file+".[jt]s", file)
-	return matches(`(?i)create table if not`, n.code(file)) && n.standsAlone(file) &&
-		!matches(`(?i)drop |insert |delete from|truncate|create database|unlink`, n.code(file))
 }

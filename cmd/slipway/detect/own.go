@@ -19,12 +19,11 @@ type ownImage struct {
 	runsAll bool
 }
 
-// usage is what a Compose file or the README tells about running the app's own image.
+// usage is what a Compose file tells about running the app's own image.
 type usage struct {
 	port     int
 	portFrom string
 	mounts   [][2]string // a directory of the image, and the file that names it
-	paths    [][3]string // a variable, the path that is its value, and that file
 }
 
 // mount notes a directory, if its name says that it has data.
@@ -218,9 +217,6 @@ func (l *detector) ownPort(s stack) {
 		l.listen(8080, d.file+" reads the variable PORT")
 	default:
 		port, from := s.port()
-		if port == 0 {
-			port, from = l.readmePort()
-		}
 		if port != 0 {
 			l.listen(port, from)
 			return
@@ -244,7 +240,6 @@ func (l *detector) fitDockerfile() {
 		l.run.mount(path.Dir(find(`(/[\w./-]+\.(?:db|sqlite3?))\b`, d.start+"\n"+l.code(d.file))), d.file)
 	}
 	l.keepMounted()
-	l.pointAtVolumes()
 	for _, name := range sorted(d.env) {
 		if _, known := l.env[name]; !known && matches(`_ENV(?:IRONMENT)?$`, name) && matches(`(?i)^dev`, d.env[name]) {
 			l.check("%s sets %s=%s, so the app runs with its settings for developers: change that before you deploy",
@@ -383,16 +378,6 @@ func (l *detector) keepMounted() {
 		if !l.own.runsAsRoot() && !strings.Contains(l.read(l.own.file), path.Base(dir)) {
 			l.check("%s does not make %s, so the volume there belongs to root: add a step that makes it for the user of "+
 				"the image", l.own.file, dir)
-		}
-	}
-}
-
-// pointAtVolumes sets the variables with which the authors send the data of their image into a volume.
-func (l *detector) pointAtVolumes() {
-	for _, p := range l.run.paths {
-		kept := slices.ContainsFunc(l.Services[0].Volumes, func(v string) bool { return below(p[1], mountPath(v)) })
-		if kept && matches(`(?:DATA|DATABASE|DB|SQLITE|STORAGE|UPLOADS?)(?:_(?:PATH|DIR|FILE|FOLDER))?$`, p[0]) {
-			l.set(p[0], p[1], p[2])
 		}
 	}
 }

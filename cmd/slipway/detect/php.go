@@ -71,7 +71,7 @@ func (p *php) needs() {
 	case p.requires("cakephp/cakephp"):
 		p.cake()
 	default:
-		p.readUses(".php")
+		p.readSettings(".php")
 		p.databases(append(found, p.connects()...))
 		p.web.Listens = p.composer != nil
 		if file := p.which("phinx.php"); file != "" && p.requires("robmorgan/phinx") && p.database() != nil {
@@ -229,7 +229,7 @@ php_value output_buffering 4096
 </FilesMatch>
 EOF
 RUN a2enmod rewrite headers
-%s`, p.version(), p.extensions(), root, fallback, p.build()+p.patch)
+%s`, p.version(), p.extensions(), root, fallback, p.build())
 	p.listen(phpPort, "Apache in the image")
 	return nil
 }
@@ -237,7 +237,7 @@ RUN a2enmod rewrite headers
 // build returns the steps that install the packages and build the pages. Tools for these call PHP, so Node runs here.
 func (p *php) build() string {
 	if p.composer == nil {
-		return "COPY . .\n" + p.linkData(".php") + p.writableDirs()
+		return "COPY . .\n" + p.writableDirs()
 	}
 	p.ignore = append(p.ignore, "vendor")
 	symfony := p.has("symfony.lock") || p.requires("symfony/framework-bundle")
@@ -274,7 +274,7 @@ func (p *php) build() string {
 			cmp.Or(when(p.has(p.symfonySQLite()), "cp "+p.symfonySQLite()), "touch")+" "+dataDir+"/app.db\n") +
 			p.ownVolumes("www-data")
 	}
-	return steps + p.linkData(".php") + when(p.requires("vlucas/phpdotenv"), "RUN touch .env\n") + // it insists on one
+	return steps + when(p.requires("vlucas/phpdotenv"), "RUN touch .env\n") + // it insists on one
 		p.writableDirs()
 }
 

@@ -13,7 +13,6 @@ func (p *php) cake() {
 	clear(p.uses) // the examples of every new app
 	kind := strings.ToLower(find(`'driver' => \W*(?:[\w\\]+\\)?(Postgres|Mysql)`, p.code("config/app.php")))
 	p.databases([]driver{{cmp.Or(kind, "mysql"), "config/app.php"}})
-	p.wired = matches(`env\('DATABASE_URL'`, p.code(p.glob("config/app*.php")...))
 	p.set("DEBUG", "false", from)
 	p.set("APP_FULL_BASE_URL", ownURL, from)
 	p.generate("SECURITY_SALT", 64, from)
@@ -58,7 +57,7 @@ func (p *php) symfonySQLite() string {
 func (p *php) codeIgniter() {
 	const from = "CodeIgniter"
 	p.set("app_baseURL", ownURL+"/", from)
-	if p.wired = p.databaseIs("mysql"); !p.wired {
+	if !p.databaseIs("mysql") {
 		return
 	}
 	for _, part := range strings.Fields("hostname username password database") {
@@ -69,18 +68,12 @@ func (p *php) codeIgniter() {
 	}
 }
 
-// yii runs the migrations, and turns off the pages for developers, which every new app has.
+// yii runs the migrations, and warns of the pages for developers, which every new app has.
 func (p *php) yii() {
 	if p.which("migrations/m*.php") != "" {
 		p.migrate("php yii migrate --interactive=0", "migrations")
 	}
-	const debug = "define('YII_DEBUG', true)"
-	switch index := path.Join(p.public, "index.php"); {
-	case !strings.Contains(p.code(index), debug):
-	case p.own != nil:
+	if index := path.Join(p.public, "index.php"); strings.Contains(p.code(index), "define('YII_DEBUG', true)") {
 		p.doubt("%s shows errors with their source to every visitor: set YII_DEBUG to false there", index)
-	default:
-		p.decide("Yii for production in the image", index+" is for development")
-		p.patch += p.replaceStep(index, debug, "define('YII_DEBUG', false)") + p.replaceStep(index, "'dev')", "'prod')")
 	}
 }

@@ -181,7 +181,6 @@ func (l *detector) takeNeeds() {
 				!strings.Contains(v.value, "${"): // it describes the database at that platform
 				l.about(name, e.file)
 			default:
-				l.wired = l.wired || strings.Contains(v.value, "${DATABASE_")
 				l.declare(name, v)
 			}
 		}

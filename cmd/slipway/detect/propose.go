@@ -132,12 +132,8 @@ type detector struct {
 	sampled []string
 	// dotenv are the files with variables that the image gets.
 	dotenv []string
-	// wired says that the app finds its database, and sqlite that it keeps its data in a file.
-	wired, sqlite bool
-	sqliteKept    bool // that file is in a volume
-	uploadsKept   bool // the source has shown where uploads are, and they are in one
-	// stores are other files of data beside the source, each with the source that writes it.
-	stores [][2]string
+	// sqlite says that the app keeps its data in a file, and sqliteKept that this is in a volume.
+	sqlite, sqliteKept bool
 	// outside says that its database for SQL is not in the rack.
 	outside bool
 	// ownSettings says that ours win over what the settings of the app say about its database.
@@ -146,16 +142,6 @@ type detector struct {
 	ownTables bool
 	// restartWorkers says that workers read the source once, and do not notice a change.
 	restartWorkers bool
-	// patch has the steps that change addresses on localhost in the image's copy of the source.
-	patch string
-	// relinked are the pages in which that copy calls the app by its own address.
-	relinked []string
-	// plain are the sources whose copy does without TLS to the database.
-	plain []string
-	// atStart has the commands that each process of our image runs first.
-	atStart string
-	// unbaked are sources whose variables SvelteKit would put into the image.
-	unbaked []string
 	// built are the directories with a package.json that the image builds besides the app.
 	built []string
 	// scheme is what the driver wants at the start of the address of the database, if not what the rack gives.
@@ -195,7 +181,7 @@ func Look(files fs.FS, o Options) (*Proposal, error) {
 	if err == nil && l.lacks != "" && l.own != nil && l.isPlain() {
 		ours := newDetector(files, o)
 		ours.passOver = "gives an image without " + l.lacks
-		if better, err := ours.propose(); err == nil && (ours.lacks == "" || ours.wired && !l.wired) {
+		if better, err := ours.propose(); err == nil && ours.lacks == "" {
 			return better, nil
 		}
 	}
@@ -261,7 +247,6 @@ func (l *detector) propose() (*Proposal, error) {
 	}
 	l.readPlatforms()
 	l.readCompose()
-	l.readmeDocker()
 	l.findDockerfile()
 	s, err := l.stack()
 	if err != nil && l.own == nil {
@@ -273,15 +258,7 @@ func (l *detector) propose() (*Proposal, error) {
 	l.readDotenv()
 	l.takeNeeds()
 	s.needs()
-	l.readmeVariables()
-	l.keepFiles()
 	l.fillVariables()
-	l.copySamples()
-	l.patchDatabase()
-	l.patchRedis()
-	l.connectByDriver()
-	l.fillSections()
-	l.writeDotenv()
 	if l.own != nil {
 		l.ownPort(s)
 	} else if err := s.image(); err != nil {
@@ -409,10 +386,8 @@ func (unknown) port() (int, string) { return 0, "" }
 // finish puts together what was decided.
 func (l *detector) finish() {
 	web := &l.Services[0]
-	if name := l.callsItself(web.Health); name != "" {
-		web.Health, web.Listens = "", true
-		l.decide("health checks only connect", name+" calls the public address, which waits for them")
-	} else if web.Listens = web.Listens && web.Health == "" && web.Port != 0; web.Listens {
+	web.Listens = web.Listens && web.Health == "" && web.Port != 0
+	if web.Listens {
 		l.decide("health checks only connect", "no page at / found")
 	}
 	if web.Port == 0 {
@@ -421,12 +396,10 @@ func (l *detector) finish() {
 	if day := l.packagesBefore(); day != "" && strings.Contains(l.Dockerfile, day) {
 		l.decide("packages from before "+day, "the last commit, and no lock file")
 	}
-	l.addEntrypoint()
 	l.fitDebian()
 	l.checkDatabase()
 	l.checkRedis()
 	l.checkFrontends()
-	l.checkAssets()
 	l.checkSource()
 	l.shareVolumes()
 	l.mongoService()

@@ -190,7 +190,7 @@ func TestPatterns(t *testing.T) {
 	}
 	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
 	_, _ = (&types.Config{Error: func(error) {}}).Check("detect", set, parsed, info) // constants need no imports
-	takers := strings.Fields("compiled matches find findAll search mentions portIn sourcePort leaveLoopback")
+	takers := strings.Fields("compiled matches find findAll search mentions portIn sourcePort")
 	count := 0
 	for _, f := range parsed {
 		for n := range ast.Preorder(f) {
@@ -288,12 +288,13 @@ func TestComposeThatWouldLoseData(t *testing.T) {
 	const source = `
 		Dockerfile FROM node\nCOPY . .\nCMD node a.js
 		package.json {"scripts": {"start": "node a.js"}, "dependencies": {"sqlite3": "5"}}
-		a.js new Database("data/shop.db"); app.listen(3000)
+		a.js app.listen(3000)
+		fly.toml [mounts]\nsource = "data"\ndestination = "/data"
 		compose.yaml services: `
 	for text, want := range map[string]bool{
 		`{web: {build: .}}`: true, `{web: {build: ., volumes: ["data:/data"]}}`: false,
 		`{web: {build: ., volumes: ["./data:/data"]}}` + "\ndata/shop.db": true,
-		`{web: {build: .}, front: {image: nginx}}`:                        true, `{web: {build: .}, wiki: {image: wiki}}`: false,
+		`{web: {build: .}, wiki: {image: wiki}}`:                          false,
 	} {
 		if got := ComposeIsForDevelopment(files(source + text)); got != want {
 			t.Errorf("%s: %v", text, got)
@@ -323,15 +324,13 @@ func FuzzLook(f *testing.F) {
 
 func TestReview(t *testing.T) {
 	source := files(`package.json {"scripts": {"start": "node a.js", "migrate": "x"}, "dependencies": {"pg": "8"}}
-a.js multer({ dest: "inbox" })\nopen(process.env.DATABASE_URL)\napp.listen(80)`)
+a.js open(process.env.DATABASE_URL)\napp.listen(80)`)
 	const built, kept, migrated = "    build: .\n", "    volumes:\n", "    command: npm run migrate\n"
 	for manifest, want := range map[string]string{
-		"    image: a": "runs published images",
-		built + "    APP_URL: http://localhost:3000": "gives APP_URL an address on localhost",
-		built + "    NODE_ENV: development":          "sets NODE_ENV for development",
-		built + kept:                                 "before-promote: npm run migrate",
-		built + migrated + "  db:\n" + kept:          "keeps files in inbox",
-		built + kept + migrated:                      "",
+		"    image: a":                      "runs published images",
+		built + "    NODE_ENV: development": "sets NODE_ENV for development",
+		built + kept:                        "before-promote: npm run migrate",
+		built + kept + migrated:             "",
 	} {
 		got := strings.Join(Review(source, Options{}, "compose.yaml", manifest), "\n")
 		if !strings.Contains(got, want) || want == "" && got != "" {
@@ -352,7 +351,7 @@ a.js sign(process.env.JWT_SECRET)\napp.listen(80)`)
 
 func TestReviewNamesMissingAddresses(t *testing.T) {
 	source := files(`package.json {"scripts": {"start": "node a.js"}}
-a.js link(process.env.SITE_DOMAIN || "localhost:3000")\napp.listen(80)`)
+config.js link(process.env.SITE_DOMAIN || "localhost:3000")\napp.listen(80)`)
 	for variables, want := range map[string]int{"": 1, "    SITE_DOMAIN: a.example": 0} {
 		if got := Review(source, Options{}, "compose.yaml", "    build: .\n"+variables); len(got) != want {
 			t.Errorf("%q: %q", variables, got)

@@ -76,8 +76,8 @@ mongodb pymongo motor beanie mongoengine flask-pymongo flask-mongoengine
 redis redis django-redis rq django-rq arq channels-redis aioredis`
 
 func (p *python) needs() {
-	p.readUses(".py")
-	p.packageVariables(cmp.Or(p.list.file, "the imports"), p.list.has)
+	p.readSettings(".py")
+	p.packageVariables(p.list.file, p.list.has)
 	found := p.drivers()
 	p.restartWorkers = p.own == nil
 	if line := find(`(?m)^\s*(["'].*)$`, p.code(p.list.file)); line != "" &&
@@ -95,8 +95,6 @@ func (p *python) needs() {
 		p.alchemy()
 		p.ownTables = p.ownTables || p.list.has("python-fasthtml")
 		p.answers(".py")
-		p.checkMain()
-		p.checkCommands()
 	}
 	p.rqWorker()
 	if name, _ := p.search(`(?m)^\w+ = Celery\(`, ".py"); name != "" && p.resource("redis") != nil {
@@ -107,7 +105,7 @@ func (p *python) needs() {
 
 // drivers returns those that the app uses.
 func (p *python) drivers() []driver {
-	found := drivers(pythonDrivers, cmp.Or(p.list.file, "the imports"), p.list.has)
+	found := drivers(pythonDrivers, p.list.file, p.list.has)
 	if strings.Contains(p.list.packages["celery"], "redis") {
 		found = append(found, driver{"redis", "celery[redis] in " + p.list.file})
 	}
@@ -156,11 +154,10 @@ func (p *python) main() string {
 	if name := p.which("main.py", "app.py", "server.py", "streamlit_app.py", "Home.py", "run.py", "bot.py"); name != "" {
 		return name
 	}
-	_, readme := p.readme()
 	starters := slices.DeleteFunc(p.glob("*.py"), func(name string) bool {
 		return !matches(`(?m)^import streamlit|\.launch\(|web\.run_app\(|serve_forever\(`, p.code(name))
 	})
-	return p.which(find(`(?:streamlit|chainlit) run (\S+\.py)`, readme), when(len(starters) == 1, cmp.Or(starters...)))
+	return p.which(when(len(starters) == 1, cmp.Or(starters...)))
 }
 
 // root returns the directory from which a file and its imports are found.
@@ -281,8 +278,6 @@ func (p *python) image() error {
 		p.decide(names+" in the image", "not in "+cmp.Or(p.list.file, "a list"))
 	}
 	p.ignore = append(p.ignore, "**/__pycache__", ".venv", "venv", "**/*.sqlite3")
-	p.relink(number(cmp.Or(when(p.list.has("flask"), "5000"), "8000"))) // those of the servers for developers
-	install += p.patch
 	env, build := "PYTHONUNBUFFERED=1 HOME=/tmp", ""
 	if _, file := p.findObject(); p.manage == "" && file != "" && p.root(file) != "." {
 		env += " PYTHONPATH=" + path.Join("/app", p.root(file))
@@ -300,7 +295,6 @@ func (p *python) image() error {
 		build = p.djangoBuild()
 	} else {
 		install += p.assets(".py")
-		build = p.linkData(".py")
 	}
 	p.Dockerfile = fmt.Sprintf("FROM python:%s AS base\nWORKDIR /app\nENV %s\n%s%s\nFROM base AS development\nCMD %s\n\n"+
 		"FROM base\n%sUSER 1000\nCMD %s\n", p.list.tag(version, p.read(p.list.file)), env,
@@ -327,4 +321,29 @@ func (p *python) port() (int, string) {
 		return cmp.Or(commandPort(p.own.start), pythonPort), "the server in " + p.own.file
 	}
 	return p.sourcePort(`(?:run\w*\([^()]*\bport\s*=\s*|\.listen\()(\d{2,5})\b`, ".py")
+}
+
+// completeList adds what the declared packages need, and Django for an app that has no list.
+func (p *python) completeList() {
+	if p.own != nil || p.list.file != "" && path.Ext(p.list.file) != ".txt" { // a tool keeps that list complete
+		return
+	}
+	if p.manage != "" && p.list.file == "" {
+		version := find(`using Django (\d+\.\d+)`, p.read(p.which(path.Join(path.Dir(p.manage), "*/settings.py"))))
+		p.extra = append(p.extra, "django"+when(version != "", "~="+version+".0"))
+		p.check("the app has no list of its packages, so it gets only Django: write one with pip freeze > requirements.txt")
+	}
+	for _, line := range p.loosely("src/pyproject.toml").texts("project", "dependencies") {
+		name := strings.ReplaceAll(strings.ToLower(find(`^([\w.-]+)[^;]*$`, line)), "_", "-")
+		if name != "" && !p.list.has(name) {
+			p.extra = append(p.extra, commandLine([]string{line}))
+			p.list.add(line)
+		}
+	}
+	if p.list.has("pymysql") && !p.list.has("cryptography") { // for the passwords of MySQL 8
+		p.extra = append(p.extra, "cryptography")
+	}
+	for _, name := range p.extra {
+		p.list.add(name)
+	}
 }

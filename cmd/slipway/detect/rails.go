@@ -92,7 +92,6 @@ func (r *ruby) railsDatabase() {
 		}
 		return
 	}
-	r.wired = true
 	scheme := cmp.Or(when(r.uses("trilogy") && r.databaseIs("mysql"), "trilogy"), when(r.databaseIs("mysql"), "mysql2"),
 		"postgres")
 	if scheme != "postgres" {
@@ -183,7 +182,8 @@ func (r *ruby) railsBuild() string {
 		r.decide("config/database.yml in the image", file)
 		build += "RUN cp " + commandLine([]string{file}) + " config/database.yml\n"
 	}
-	if r.has("app/assets") && !matches(`api_only = true`, r.code("config/application.rb")) ||
+	plain := matches(`(?m)^# *require .sprockets/railtie`, r.read("config/application.rb")) && !r.uses("propshaft")
+	if r.has("app/assets") && !plain && !matches(`api_only = true`, r.code("config/application.rb")) ||
 		r.uses("webpacker", "vite_rails") {
 		r.about("SECRET_KEY_BASE", "Rails").read = true
 		r.about("RAILS_MASTER_KEY", "Rails").read = true

@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -37,10 +36,6 @@ type review struct {
 
 // values names those that were meant for the machine of a developer.
 func (r review) values() {
-	if names := findAll(`(?m)^\s+(\w*(?:URL|URI|ORIGINS?|DOMAIN)): .*(?:`+local+`)`, r.manifest); len(names) > 0 {
-		r.check("%s gives %s an address on localhost: change that in slipway.yml; ${SERVICE_URL_NAME} is the address of "+
-			"the service NAME", r.compose, strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
-	}
 	if name := find(`(?m)^\s+(\w*DEBUG): "?(?:1|[tT]rue)\b|^\s+(\w+_ENV): (?:dev|local)`, r.manifest); name != "" {
 		r.check("%s sets %s for development: change that in slipway.yml before the app is public", r.compose, name)
 	}

@@ -55,7 +55,7 @@ const rubyDrivers = "postgres pg sequel_pg\nmysql mysql2 trilogy\nsqlite sqlite3
 	"mongodb mongoid mongo\nredis redis sidekiq resque"
 
 func (r *ruby) needs() {
-	r.readUses(".rb", ".ru", ".yml")
+	r.readSettings(".rb", ".ru", ".yml")
 	r.packageVariables("Gemfile", func(name string) bool { return r.uses(name) })
 	r.databases(drivers(rubyDrivers, "Gemfile", func(name string) bool { return r.uses(name) }))
 	if r.isRails {
@@ -82,7 +82,6 @@ func (r *ruby) migrations() {
 	if command == "" {
 		return
 	}
-	r.wired = true // both read DATABASE_URL
 	if r.database() == nil && r.inSource(`set :database\b|establish_connection`) == "" && r.keepSQLite("Gemfile") {
 		r.sqliteKept = true
 		r.set("DATABASE_URL", cmp.Or(when(r.uses("hanami-db"), "sqlite://"), "sqlite3:")+dataDir+"/app.db", "Gemfile")
@@ -171,7 +170,7 @@ func (r *ruby) image() error {
 			build += "ENV HANAMI_ENV=production\n" +
 				when(r.uses("hanami-assets"), r.buildStep("bundle exec hanami assets compile"))
 		}
-		build += r.linkData(".rb") + writable
+		build += writable
 	}
 	node, packages := r.nodeBeside(r.locked("execjs") != "" && r.locked("mini_racer") == "")
 	if r.lacksServer() {

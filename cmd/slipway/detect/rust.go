@@ -94,13 +94,9 @@ const rustDrivers = "postgres postgres tokio-postgres deadpool-postgres\nmysql m
 	"mongodb mongodb wither\nredis redis deadpool-redis fred"
 
 func (r *rust) needs() {
-	r.readUses(".rs")
+	r.readSettings(".rs")
 	r.databases(drivers(rustDrivers, "Cargo.toml", r.feature))
 	r.web.Listens = true
-	if !r.uses("rocket") {
-		r.patch += r.leaveLoopback(`(?:(?:bind|from|run|listen|new)\(|\b(?i:(?:bind_|listen_)?addr(?:ess)?)(?:: [&\w]+)? = )`+
-			`&?(?:format!)?\(?[\["]?(localhost|127\.0\.0\.1|127, 0, 0, 1)`, ".rs")
-	}
 }
 
 func (r *rust) image() error {
@@ -119,7 +115,7 @@ func (r *rust) image() error {
 	r.Dockerfile = fmt.Sprintf(`FROM rust:%s-bookworm AS build
 WORKDIR /src
 %[9]sCOPY . .
-%[10]sRUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
+RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
     %[2]scargo build --release %s--bin %s && mkdir -p /out && cp target/release/%[4]s /out
 
 FROM debian:bookworm-slim
@@ -133,9 +129,9 @@ CMD ["%[4]s"]
 			when(diesel && r.databaseIs("mysql"), "libmariadb3"), when(r.sqlite, "libsqlite3-0")),
 		r.filesToRead(".rs")+migrations+
 			when((r.uses("dotenv") || r.uses("dotenvy")) && len(r.dotenv) == 0, "RUN touch .env\n")+
-			r.linkData(".rs")+r.emptySQLite()+writable,
+			r.emptySQLite()+writable,
 		r.ownVolumes("1000"), when(r.uses("rocket"), fmt.Sprint(" ROCKET_ADDRESS=0.0.0.0 ROCKET_PORT=", rustPort)),
-		packages+tool, r.patch)
+		packages+tool)
 	if !slices.ContainsFunc(rustServers, r.uses) && !r.mentions(`TcpListener|HttpServer|::serve\(`, ".rs") {
 		r.check("no file starts a server, so web has no port: set one in slipway.yml, if it answers requests")
 		return nil

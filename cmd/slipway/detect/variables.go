@@ -81,16 +81,12 @@ var platformAddresses = map[string]string{
 	"RAILWAY_STATIC_URL": ownHost, "KOYEB_PUBLIC_DOMAIN": ownHost, "HEROKU_APP_DEFAULT_DOMAIN_NAME": ownHost,
 }
 
-// usualValues are settings of an app's own tokens, whose names say what they take.
-var usualValues = map[string]string{"ALGORITHM": "HS256", "JWT_ALGORITHM": "HS256", "ACCESS_TOKEN_EXPIRE_MINUTES": "30"}
-
 // fillVariables gives a value to each variable of the app whose purpose is clear, and names the others.
 func (l *detector) fillVariables() {
-	var needed, others []string
+	var open []string
 	for _, name := range sorted(l.uses) {
 		u := l.uses[name]
 		l.fillStage(name, u)
-		l.fillSettings(name, u)
 		if _, known := l.env[name]; !known && matches(`(?:ADMIN|SUPERUSER)\w*_PASS(?:WORD)?$`, name) && u.fallback != "" {
 			l.check("%s has a default for %s, so its readers can log in: set another with slipway env set", u.from, name)
 		}
@@ -114,97 +110,32 @@ func (l *detector) fillVariables() {
 			u.filled = l.fill(name, u)
 			u.open = !u.filled && !l.takeExample(name, u)
 		}
-		switch {
-		case !u.open || strings.HasSuffix(name, "_FILE") && l.reads(strings.TrimSuffix(name, "_FILE")):
-		case u.bare && !u.optional || matches(local, u.fallback):
-			needed = append(needed, name)
-		default:
-			others = append(others, name)
+		if u.open && (!strings.HasSuffix(name, "_FILE") || !l.reads(strings.TrimSuffix(name, "_FILE"))) {
+			open = append(open, name)
 		}
 	}
-	l.nameVariables(needed, others)
-}
-
-// nameVariables writes the checks for the variables that the user has to look at.
-func (l *detector) nameVariables(needed, others []string) {
-	needed = slices.DeleteFunc(slices.Clone(needed), func(name string) bool {
-		first := l.uses[name].behind
-		return l.reads(first) && (l.uses[first].filled || l.env[first].value != "" || slices.Contains(needed, first))
-	})
 	if len(l.sampled) > 0 {
 		l.check("these values are from an example, and may be meant for tests; change those that are in slipway.yml: %s",
 			strings.Join(l.sampled, ", "))
 	}
-	if len(needed) > 0 {
-		l.check("these variables have no default, or one for localhost, so what uses them fails until you set them with "+
-			"slipway env set: %s", strings.Join(needed, ", "))
-	}
-	if len(others) > 0 {
+	if len(open) > 0 {
 		l.check("the app knows variables that have no value yet; set those that it needs with slipway env set: %s",
-			strings.Join(others, ", "))
+			strings.Join(open, ", "))
 	}
 }
 
-// fillStage sets a variable such as APP_ENV to the word that the source has for production. A key among its settings
-// goes first, as any other word fails there.
+// fillStage sees to a variable such as APP_ENV, which tells an app whether it is in production.
 func (l *detector) fillStage(name string, u *use) {
-	const word = `["']((?i:prod|production))["']`
-	if l.pages || !u.read || !matches(`(?:^|_)ENV(?:IRONMENT)?$`, name) ||
-		matches(`^(?:NODE|RAILS|RACK|MIX|ASPNETCORE)_|VERCEL|SENTRY`, name) || l.isPublic(name) {
+	if l.pages || !matches(`(?:^|_)ENV(?:IRONMENT)?$`, name) || l.isPublic(name) ||
+		matches(`^(?:NODE|RAILS|RACK|MIX|ASPNETCORE)_|VERCEL|SENTRY`, name) {
 		return
-	}
-	if matches(`^(?:(?:APP|GO|SERVER|RUN)_)?ENV`, name) && !l.has("composer.json") {
-		from, value := l.search(`\b`+name+`\b["')\]]*\s*[!=]==?\s*`+word, codeEndings...)
-		if file, key := l.search(`(?s)["']`+name+`["'].*`+word+`: *\w*(?:Config|Settings)\b`, ".py"); file != "" {
-			from, value = file, key
-		}
-		if from != "" {
-			l.set(name, value, from)
-		}
 	}
 	if value := declaredBy(l.read(l.passed), "").env[name]; matches(`(?i)^prod(?:uction)?$`, value) {
 		l.set(name, value, l.passed)
 	}
-	if file, value := l.stageFile(name, u); file != "" {
-		l.set(name, value, file)
-	}
-	if _, known := l.env[name]; !known && matches(`(?i)^(?:dev|local)`, u.fallback) &&
-		(l.own == nil || l.own.env[name] == "") {
+	_, known := l.env[name]
+	if !known && matches(`(?i)^(?:dev|local)`, u.fallback) && (l.own == nil || l.own.env[name] == "") {
 		l.check("without %s, %s takes %q, which is for developers: set it with slipway env set", name, u.reader, u.fallback)
-	}
-}
-
-// stageFile returns the file of settings for production and the word for that in its name, if it is beside one that is
-// named after the default of a variable such as APP_ENV.
-func (l *detector) stageFile(name string, u *use) (file, value string) {
-	if !matches(`^(?:APP(?:LICATION)?_)?ENV`, name) || !matches(`^(?:dev|development|local)$`, u.fallback) {
-		return "", ""
-	}
-	for _, file := range l.names {
-		value := find(`(?:^|/)(?:conf\w*|settings)/(?:.*[/._-])?(prod|production)\.\w+$`, file)
-		if at := strings.LastIndex(file, value+"."); value != "" && l.has(file[:at]+u.fallback+path.Ext(file)) {
-			return file, value
-		}
-	}
-	return "", ""
-}
-
-// fillSettings sets a variable such as FLASK_CONFIG, which chooses among the settings of an app, to those for
-// production. Other variables with this ending name a file, so their value must show the purpose.
-func (l *detector) fillSettings(name string, u *use) {
-	value := cmp.Or(u.fallback, u.example)
-	chooses := matches(`(?i)^(?:default|(?:[\w.]+\.)?dev(?:elop(?:ment)?)?(?:Config)?)$`, value) ||
-		name == "FLASK_CONFIG" && value == ""
-	if _, known := l.env[name]; known || l.pages || !u.read || !strings.HasSuffix(name, "_CONFIG") || !chooses {
-		return
-	}
-	from, word := l.search(`["']((?i:prod|production))["']\s*:\s*[\w.]*(?:Config|Settings)\b|`+
-		`[!=]==?\s*["']((?i:prod|production))["']`, codeEndings...)
-	if from != "" && matches(`^[a-zA-Z]*$`, value) && !strings.HasSuffix(value, "Config") {
-		l.set(name, word, from)
-	} else if l.own == nil || l.own.env[name] == "" {
-		l.check("%s chooses the settings by %s, and may take those for development: set it with slipway env set",
-			u.reader, name)
 	}
 }
 
@@ -228,10 +159,7 @@ func (l *detector) fill(name string, u *use) bool {
 		if file := path.Clean(find(`^(?:%[\w.]+%/)?(.*)`, example)); !l.has(file) {
 			l.doubt("%s names the key %s, which is not in the source: nobody can log in until you give it one", name, file)
 		}
-	case u.bare && example == "" && usualValues[name] != "" && l.inSource(`jwt\.(?:encode|sign)\(`) != "":
-		l.set(name, usualValues[name], "the usual value")
-	case matches(ownSecret, name),
-		u.signs && matches(`SECRET|(?:^|_)KEY$`, name) && !matches(`PUBLIC|PRIVATE|CLIENT|SUPABASE`, name):
+	case matches(ownSecret, name):
 		length := 64
 		if l.which("pom.xml", "build.gradle*") != "" {
 			length = signingLength
@@ -249,9 +177,6 @@ func (l *detector) fill(name string, u *use) bool {
 		l.set(name, ownURL, u.from)
 	case matches(`^(?:(?:APP|SERVER|HTTP|LISTEN|BIND)_)?HOST$`, name):
 		return l.fillHost(name, example, u.from)
-	case l.isDataDir(name, u):
-		l.keep("data", dataDir, "the data of the app", u.from)
-		l.set(name, dataDir, u.from)
 	case matches(portVariable, name): // finishVariables knows the port
 	default:
 		return false
@@ -313,8 +238,6 @@ func (l *detector) takeExample(name string, u *use) bool {
 		(u.nearby || matches(local, u.fallback)) && (u.example == "" || !u.kept && !usable)
 	built := l.isPublic(name) || u.baked
 	switch {
-	case u.read && !u.strict && u.lacksCredential(name):
-		return false
 	case u.kept && u.example != "" && !nearby, u.preset:
 	case u.optional && !nearby && !usable:
 		return !matches(credential, name)
@@ -346,7 +269,7 @@ func (l *detector) buildStep(command string) string {
 		}
 		value := compiled(`\$\{\w+\}`).ReplaceAllString(standIns.Replace(v.value), "unused")
 		switch {
-		case !u.read && (u.kept || !l.has("package.json") || !u.open && !v.required && !l.isPublic(name)) || strings.Contains(value, "\n"):
+		case !u.read && (u.kept || !l.has("package.json")), strings.Contains(value, "\n"):
 		case name == "PUBLIC_URL" && !u.baked && !v.required: // the stand-in would end up in pages
 		case v.value == ownURL && strings.Contains(l.read("package.json"), `"@strapi/strapi"`): // the same
 		case l.isPublic(name) && !matches(ambient, name) || u.baked && !v.required:
@@ -417,3 +340,7 @@ func (l *detector) renameDatabase() {
 		l.env[name] = v
 	}
 }
+
+// placeholder matches a value that stands for one which the reader has to fill in.
+const placeholder = `(?i)your|example|change|replace|placeholder|todo|fill|insert|\benter\b|[_ -]here\b|xxx|\*\*\*|\.\.\.|` +
+	`path/to|^my[-_]|//my[-_]|^<.*>$`

@@ -158,7 +158,7 @@ func (n *node) buildScript(name string) (command string, moved []string) {
 				n.decide("no "+step, "it empties the database")
 				whole = false
 			case matches(`migrate|migration:run|db[ :](?:push|seed)|drizzle-kit push`, n.app.resolve(step)) &&
-				!matches(`\bbuild\b`, n.app.resolve(step)), n.onlyAddsTables(n.app, n.app.resolve(step)):
+				!matches(`\bbuild\b`, n.app.resolve(step)):
 				whole = false
 				moved = append(moved, step)
 			default:

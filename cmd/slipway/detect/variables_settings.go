@@ -18,22 +18,12 @@ type use struct {
 	// read says that the source reads it; bare, somewhere without a default; strict, that the app fails without it.
 	read, bare, strict bool
 	fallback           string // the default in the source, if that is a text
-	blank              bool   // that default is the empty text
 	nearby             bool   // it is an address on localhost, also one that is computed
 	open               bool   // the user may have to set it
 	optional           bool   // a schema of the variables says that the app runs without it
 	preset             bool   // that schema has a number as its default
-	signs              bool   // the app signs its own tokens or cookies with it
 	baked              bool   // the build puts its value into the program
 	filled             bool   // the rack knows its value
-	behind             string // the variable that the source prefers wherever it needs this one, as in A || B
-}
-
-// lacksCredential reports whether a variable is for the key of another service, and its default only stands for one.
-func (u *use) lacksCredential(name string) bool {
-	value := cmp.Or(when(u.kept, u.example), u.fallback)
-	return matches(`(?:API_?KEY|SECRET(?:_KEY)?|_TOKEN|CLIENT_ID)$`, name) &&
-		(u.blank && value == "" || matches(placeholder, value))
 }
 
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
@@ -66,43 +56,48 @@ var variableReads = []string{
 	`\$\{\?([A-Z][A-Z0-9_]+)\}`, `\$_SERVER\[["']((?:DB|DATABASE|MYSQL|REDIS)_\w+|APP_ENV)["']`,
 }
 
-// readUses notes the variables that the sources read. Settings for tests and developers do not count, unless the app
-// loads them on a rack.
-func (l *detector) readUses(endings ...string) {
-	loaded := l.settingsOffPlatform()
-	for name, text := range l.sources(endings...) {
-		if name != loaded && matches(`(?:^|[/.-])(?:test|testing|dev|development|local|seeds?)\.\w+$|/env/development/|`+
-			`(?:^|/)(?:scripts?|docs|bin/[^/]*/)/|compose[\w.-]*\.ya?ml$|^config/deploy`, name) {
-			continue
+// settingsCode matches the files in which frameworks have their settings.
+const settingsCode = `(?i)(?:^|/)(?:config|settings)/|\.config\.|\.prisma$|` +
+	`(?:^|/)(?:settings|config|env|environment|application|knexfile|database)(?:[._-][\w.-]*)?\.\w+$`
+
+// readSettings notes the variables that those files read. Settings for tests and developers do not count. Of any other
+// source, only the names count that the rack has a value for, or that the build puts into pages.
+func (l *detector) readSettings(endings ...string) {
+	const other = `(?:^|[/.-])(?:test|testing|dev|development|local|seeds?)\.\w+$|/env/development/|^config/deploy|` +
+		`(?:^|/)(?:scripts?|docs|bin/[^/]*/)/|compose[\w.-]*\.ya?ml$`
+	for file, text := range l.sources(endings...) {
+		switch {
+		case matches(other, file):
+		case matches(settingsCode, file):
+			l.readFile(file, text)
+		default:
+			l.readKnown(file, text)
 		}
-		branch := false // the line is in a block of Python that only some settings reach
-		for line := range strings.Lines(unwrapped(text)) {
-			if path.Ext(name) == ".py" && !strings.Contains(" \t\n)]", line[:1]) {
-				branch = matches(`^(?:if|elif|try)\b`, line) && !matches(`(?i)prod|not debug`, line)
-			}
-			if matches(`[A-Z][A-Z0-9_]`, line) {
-				l.readLine(name, line, branch)
-			}
-		}
-		l.readGuards(name, text)
-		l.readLists(name, text)
 	}
 }
 
-// settingsOffPlatform returns the settings for development, if an app in Python loads them wherever a variable of
-// another platform is missing.
-func (l *detector) settingsOffPlatform() string {
-	const platform = `["'](WEBSITE_HOSTNAME|DYNO|RENDER|K_SERVICE|GAE_\w+|FLY_APP_NAME)["']`
-	name, module := l.search(`from_object\(["']([\w.]*\b(?:dev|development|local))["']`, ".py")
-	variable, file := find(platform, l.code(name)), strings.ReplaceAll(module, ".", "/")+".py"
-	if file = l.which(file, "*/"+file); variable == "" || file == "" {
-		return ""
+func (l *detector) readFile(file, text string) {
+	branch := false // the line is in a block of Python that only some settings reach
+	for line := range strings.Lines(unwrapped(text)) {
+		if path.Ext(file) == ".py" && !strings.Contains(" \t\n)]", line[:1]) {
+			branch = matches(`^(?:if|elif|try)\b`, line) && !matches(`(?i)prod|not debug`, line)
+		}
+		if matches(`[A-Z][A-Z0-9_]`, line) {
+			l.readLine(file, line, branch)
+		}
 	}
-	if matches(`(?m)^(?:DEBUG = True|SECRET_KEY = ["'])`, l.code(file)) {
-		l.doubt("without %s, %s loads %s, which is not safe in public: make it load the settings for production",
-			variable, name, file)
-	}
-	return file
+	l.readLists(file, text)
+}
+
+// readKnown is readFile for a source that is no settings.
+func (l *detector) readKnown(file, text string) {
+	before := maps.Clone(l.uses)
+	l.readFile(file, text)
+	maps.DeleteFunc(l.uses, func(name string, _ *use) bool {
+		known := name == "PORT" || l.isPublic(name) || platformAddresses[name] != "" ||
+			matches(portVariable+"|"+ownSecret+"|"+databasePart, name)
+		return before[name] == nil && !known
+	})
 }
 
 // unwrapped returns a source in which each call has the name of its variable and the default in one line, also if a
@@ -114,24 +109,15 @@ func unwrapped(text string) string {
 
 // readLine notes the variables that a line of a file reads.
 func (l *detector) readLine(file, line string, branch bool) {
-	settings := matches(`(?i)settings|config|env|application`, file)
 	for _, pattern := range variableReads {
 		for _, at := range compiled(pattern).FindAllStringSubmatchIndex(line, -1) {
 			before, after := line[:at[2]], line[at[3]:]
 			u := l.about(line[at[2]:at[3]], file)
 			u.read, u.reader = true, file
-			u.signs = u.signs || matches(`jwt\.(?:sign|verify|encode|decode)\(|SignedString\(|cookieParser\(|`+
-				`app\.secret_key *=|\[.SECRET_KEY.\] *=|`+
-				`NewCookieStore\(`, before)
-			if admits(line[at[2]:at[3]], before, after) {
-				u.bare, u.strict = true, true
-				continue
-			}
 			const orElse = `^(?:["']\s*,\s*(?:default\s*=\s*)?|["']?[\])]*(?: as \w+)?[\s)]*(?:\|\||\?\?|\?:|or\b|\{|\.unwrap_or\w*\()\s*)`
 			raises := matches(`^["']\)\s*(?:\|\|\s*(?:raise|$)|\.expect|\.unwrap\(\))`, after) ||
 				path.Ext(file) == ".rs" && strings.HasPrefix(after, `")?`)
 			if !raises && (matches(orElse, after) && !matches(`^["'],\s*cast=[^,]*$`, after) || matches(`(?i)default`, after)) {
-				u.blank = u.blank || matches(orElse+`(?:""|'')`, after)
 				u.nearby = u.nearby || matches(orElse+`f?.https?://(?:`+local+`)`, after)
 				if u.fallback == "" {
 					u.fallback = find(orElse+`["']([^"']*)["']|[dD]efault:"([^"]*)"`, after)
@@ -142,40 +128,11 @@ func (l *detector) readLine(file, line string, branch bool) {
 				matches(`(?:\bif|\bunless|!|Boolean\(|(?:\b|_|to)[bB]ool\()[\s(!]*[\w.]*[(\[]?["']?$`, before) {
 				continue // it is only tested, or set
 			}
-			first := find(`\b([A-Z][A-Z0-9_]+)["'\])]* *(?:\|\||\?\?|\bor\b) *[\w.]*[(\[]?["']?$`, before)
-			u.behind, u.bare = when(!u.bare || u.behind == first, first), true
+			u.bare = true
 			fails := raises || matches(`(?:environ\[|ENV\.fetch\(|fetch_env!\(|OrThrow\S*\()\s*["']$`, before) ||
 				path.Ext(file) == ".py" && matches(`[^.\w](?:env(?:\.\w+)?|config)\(\s*["']$`, before)
 			fails = fails && !strings.Contains(after, " in os.environ")
-			u.strict = u.strict || fails && !branch &&
-				(settings || path.Base(file) == "main.rs" || line[0] != ' ' && line[0] != '\t')
-		}
-	}
-}
-
-// admits reports whether a line compares a password in a variable with another value, without a default or a test for
-// it. If it is not set, a request that has none may pass.
-func admits(name, before, after string) bool {
-	const read, end = `[\w.]*[(\[]?["']?$`, `^(?:["'][\])])?`
-	return matches(`(?:KEY|SECRET|TOKEN|PASS(?:WORD)?)$`, name) && strings.Count(before+name+after, name) == 1 &&
-		(matches(`[\w\])] *[!=]==? *`+read, before) && matches(end+`\s*(?:[):;{]|$)`, after) ||
-			matches(end+` *[!=]==? *(?:req|request|params|password|token)\b`, after))
-}
-
-// readGuards notes the variables without which a file gives up, and those that it reads by a constant or an option.
-func (l *detector) readGuards(file, text string) {
-	const (
-		guard  = `if \(!process\.env\.(\w+)\)\s*\{?\s*throw`
-		option = `#\[(?:clap|arg)\((?:\w+, *)*env(?:, *\w+)*\)\]\s*(?:pub )?(\w+): *String`
-		named  = `(?:Getenv|LookupEnv|env::var)\((?:\w+(?:\.|::))*(\w+)\)`
-	)
-	for _, name := range findAll(guard+"|"+option, text) {
-		u := l.about(strings.ToUpper(name), file)
-		u.read, u.bare = true, true
-	}
-	for _, constant := range findAll(named, text) {
-		if _, name := l.search(`\b`+constant+`(?:: &str| string)? *= "([A-Z][A-Z0-9_]+)"`, path.Ext(file)); name != "" {
-			l.about(name, file).read = true
+			u.strict = u.strict || fails && !branch && (matches(settingsCode, file) || !matches(`^\s`, line))
 		}
 	}
 }
@@ -191,16 +148,6 @@ func (l *detector) readLists(file, text string) {
 		for _, name := range findAll(`(?:^|,)\s*([A-Z][A-Z0-9_]+\s*=?)`, names) {
 			u := note(strings.TrimRight(name, " \n\t="), false)
 			u.bare = u.bare || !strings.HasSuffix(name, "=")
-		}
-	}
-	for _, found := range compiled(`import\s*\{([^{}]*)\}\s*from\s*["']\$env/static/(\w+)`).FindAllStringSubmatch(text, -1) {
-		late := found[2] == "private" && l.own == nil && !l.pages && len(l.dotenv) == 0 && !strings.Contains(found[1], " as ")
-		if late && !slices.Contains(l.unbaked, file) {
-			l.unbaked = append(l.unbaked, file)
-		}
-		for _, name := range findAll(`(?:^|,)\s*([A-Z][A-Z0-9_]+)`, found[1]) {
-			u := note(name, true)
-			u.baked = u.baked || !late
 		}
 	}
 	if matches(`(?i)env|config`, file) {

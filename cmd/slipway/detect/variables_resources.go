@@ -3,7 +3,6 @@ package detect
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"strings"
 )
 
@@ -27,16 +26,13 @@ func (l *detector) connection(name, example string) string {
 	general := prefix == "DB" || prefix == "DATABASE"
 	switch {
 	case matches(`SHADOW|ROOT|SERVICE_NAME|_USE_`, name):
-	case matches(`REPLICA|READ`, name) && !l.needsReplica(name, whole):
-	case l.resource("mongodb") != nil && (family(scheme) == "mongodb" || l.opens(name) ||
+	case matches(`REPLICA|READ`, name):
+	case l.resource("mongodb") != nil && (family(scheme) == "mongodb" || name == "ATLAS_URI" ||
 		whole && (strings.HasPrefix(prefix, "MONGO") || general && l.database() == nil)):
 		return l.mongoURL()
 	case l.resource("mongodb") != nil && matches(`^(?:NAME|DATABASE|DB)$`, part) &&
 		(strings.HasPrefix(prefix, "MONGO") || general && l.database() == nil && !l.sqlite):
 		return "app"
-	case l.resource("mongodb") != nil && (strings.HasPrefix(prefix, "MONGO") || general && l.database() == nil) &&
-		l.joinsMongo() && mongoParts[find(`^(....)`, part)] != "":
-		return mongoParts[part[:4]]
 	case l.resource("redis") != nil && (family(scheme) == "redis" || prefix == "REDIS" && whole ||
 		example == "" && matches(`BROKER_URL$|^CELERY_RESULT_BACKEND$`, name)):
 		return "${REDIS_URL}"
@@ -45,9 +41,7 @@ func (l *detector) connection(name, example string) string {
 	case prefix == "REDIS" || strings.HasPrefix(prefix, "MONGO"):
 	case isSQL(prefix) && l.database() != nil && !l.databaseIs(family(prefix)):
 		return "${" + name + "}" // it is for the database that the app does not get
-	case l.database() != nil && (whole || l.databaseIs(family(scheme)) || name == "DIRECT_URL" || name == "DSN" ||
-		l.opens(name)):
-		l.wired = true
+	case l.database() != nil && (whole || l.databaseIs(family(scheme)) || name == "DIRECT_URL" || name == "DSN"):
 		if strings.HasPrefix(name, "JDBC_DATABASE") && !l.reads("JDBC_DATABASE_USERNAME") && !l.ownSettings { // as on Heroku
 			return jdbcURL(l.database().Type) + "?user=${DATABASE_USER}&password=${DATABASE_PASS}"
 		}
@@ -56,50 +50,12 @@ func (l *detector) connection(name, example string) string {
 		}
 		return l.databaseAddress(scheme, example)
 	case l.database() != nil && prefix != "":
-		l.wired = l.wired || matches(`HOST|SERVER|ADDR`, part)
 		return resourcePart("DATABASE", part)
 	case l.sqlite && (whole || general ||
 		matches(`^(?:SQLITE_|APP_)?(?:DB|DATABASE|SQLITE)(?:_(?:PATH|FILE(?:_?NAME)?|LOCATION))?$`, name)):
 		return l.sqliteAddress(name, example)
 	}
 	return ""
-}
-
-// needsReplica reports whether an app connects to a second database for reading in any case. It then gets the only one.
-func (l *detector) needsReplica(name string, whole bool) bool {
-	u := cmp.Or(l.uses[name], &use{})
-	return matches(local, u.fallback) || !whole && u.bare && u.example != ""
-}
-
-// opens reports whether the source gives a variable to a driver as the address of its database, whatever its name is.
-func (l *detector) opens(name string) bool {
-	const call = `(?:(?:mongoose\s*\.connect|Mo(?:ngo|tor)Client(?:\.connect)?|ApplyURI|create_(?:async_)?engine|` +
-		`postgres\.Open|(?:psycopg2?|Sequel)\.connect)\(|(?:pgxpool\.New|pgx\.Connect|sqlx?\.(?:Open|Connect))\([^,\n]*,|` +
-		`connectionString:)\s*`
-	u := l.uses[name]
-	if known := name == "MONGODB" || name == "ATLAS_URI"; known || u == nil {
-		return known
-	}
-	text := l.code(u.from, u.reader)
-	read := `[\w.]*(?:[eE]nv|ENV)\w*(?:\.get|\.fetch)?[.(\["']+` + regexp.QuoteMeta(name) + `\b`
-	alias := find(`(\w+) *:?= *`+read, text)
-	return matches(call+`(?:`+read+when(alias != "", `|`+alias+`\s*[,)}]`)+`)`, text)
-}
-
-// connectByDriver sets the variables that drivers for PostgreSQL read, if the source gives them no address.
-func (l *detector) connectByDriver() {
-	const bare = `(?:new (?:pg\.Client|(?:pg\.)?Pool)|(?s:["']pg["'].*)new Client)` +
-		`\(\s*(?:\{(?:\s*(?:max|min|\w+Millis): *\w+,?)*\s*\})?\s*\)|= postgres\(\)|` +
-		`(?:psycopg2?|asyncpg)\.(?:connect|create_pool)\((?:""|'')?\)|(?:Open\("(?:postgres|pgx)"|pgx\w*\.\w+\([\w.()]+), ""\)`
-	if l.wired || !l.databaseIs("postgres") {
-		return
-	}
-	name := l.inSource(bare)
-	if l.wired = name != ""; l.wired {
-		for _, part := range []string{"HOST", "PORT", "USER", "PASSWORD", "DATABASE"} {
-			l.set("PG"+part, resourcePart("DATABASE", part), name+" leaves the address to the driver")
-		}
-	}
 }
 
 // resourcePart returns the variable of a resource for the end of the name of another variable.

@@ -57,29 +57,4 @@ func (l *detector) packageVariables(list string, has func(name string) bool) {
 			}
 		}
 	}
-	for _, name := range []string{"@aws-sdk/client-s3", "aws-sdk-s3"} { // these have no default for it
-		if has(name) && !l.mentions(`(?i)region`, codeEndings...) {
-			u := l.about("AWS_REGION", name+" in "+list)
-			u.read, u.bare = true, true
-		}
-	}
-}
-
-// loginVariables notes those that Auth.js and nuxt-auth-utils read for each provider of logins.
-func (n *node) loginVariables() {
-	for name, text := range n.sources(scriptEndings...) {
-		var prefixes []string
-		for _, provider := range findAll(`(?:next-auth|@auth/\w+)/providers/(\w+)`, text) {
-			if !strings.Contains(text, "clientId") && !matches(`credentials|mail|resend|passkey`, provider) {
-				prefixes = append(prefixes, "AUTH_"+provider)
-			}
-		}
-		for _, provider := range findAll(`defineOAuth(\w+)EventHandler`, text) {
-			prefixes = append(prefixes, "NUXT_OAUTH_"+provider+"_CLIENT")
-		}
-		for _, prefix := range prefixes {
-			n.about(strings.ToUpper(prefix)+"_ID", name).bare = true
-			n.about(strings.ToUpper(prefix)+"_SECRET", name).bare = true
-		}
-	}
 }
