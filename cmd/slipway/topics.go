@@ -12,7 +12,7 @@ const daily = "login deploy open logs status why deployments rollback env resour
 // topics are the headings of `slipway help --all`, with their commands.
 var topics = []struct{ title, commands string }{
 	{"Build and deploy:", "build builds deploy deployments git import init mcp pipeline previews promote proposals " +
-		"propose releases rollback schema start test validate workflows"},
+		"propose releases rollback schema start templates test validate workflows"},
 	{"Your app:", "apps balancers cp domains env exec logs metrics network open proxy ps resources restart run " +
 		"scale services jobs timers top volumes operations"},
 	{"Find out why:", "alerts capacity events explain recommend risks status visit what-if why why-not"},

@@ -29,6 +29,8 @@ type BuildFlags struct {
 	// commit and project say where the source is in git; if commit is "", git is asked. They are not flags.
 	commit  string
 	project *api.Project
+	// guessed is set by Build, see compose.App.
+	guessed map[string]int
 	// Edit changes the text of the manifest; nil leaves it as it is. This is not a flag either.
 	Edit func(text string) (string, error)
 }
@@ -50,7 +52,7 @@ func (f *BuildFlags) add(flags *pflag.FlagSet) {
 		"description of the build (default: the commit, if nothing is uncommitted)")
 	flags.StringArrayVar(&f.args, "build-args", nil, "a build argument, NAME=VALUE; may be repeated")
 	flags.StringVar(&f.port, "port", "", "for an app without a manifest: the port that it listens on, or 0 for none")
-	flags.BoolVar(&f.verbose, "verbose", false, "print the lines of the builder on a terminal too")
+	flags.BoolVar(&f.verbose, "verbose", false, "print the lines of the builder on a terminal too, and all notes")
 	flags.BoolVar(&f.noCache, "no-cache", false, "do not use cached build steps")
 	flags.BoolVar(&f.development, "development", false, "build the stage named development")
 	flags.BoolVar(&f.id, "id", false, "print only the ID of the release to standard output")
@@ -134,10 +136,13 @@ func (s CLI) Build(
 	if err := m.Check(); err != nil {
 		return b, err
 	}
-	for _, note := range m.Notes() {
+	for _, note := range m.Notes(f.verbose) {
 		s.Say("%s", note)
 	}
 	s.sayHeld(m, app)
+	if m.Compose != nil {
+		f.guessed = m.Compose.Guessed
+	}
 	s.Verbose = f.verbose || f.development
 	if f.create {
 		if err := s.EnsureApp(ctx, rack, app); err != nil {

@@ -31,7 +31,7 @@ func (s CLI) All() []*cobra.Command {
 		s.jobsCommand(), s.operationsCommand(),
 		s.testCommand(), s.timersCommand(), s.tokensCommand(), s.topCommand(), s.validateCommand(), s.versionCommand(),
 		s.pipelineCommand(), s.proposeCommand(), s.proposalsCommand(), s.workflowsCommand(), s.mcpCommand(),
-		s.previewsCommand(), s.schemaCommand(), s.deploymentsCommand(), s.rollbackCommand(),
+		s.previewsCommand(), s.templatesCommand(), s.schemaCommand(), s.deploymentsCommand(), s.rollbackCommand(),
 		s.addressesCommand(), s.volumesCommand(), s.whatIfCommand(), s.whyCommand(), s.whyNotCommand(),
 	}
 }

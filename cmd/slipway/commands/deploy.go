@@ -44,11 +44,7 @@ func (s CLI) deployCommand() *cobra.Command {
 				return s.deployImage(ctx, rack, app, image, f, PromoteFlags{Wait: wait, id: f.id})
 			}
 			f.promote, f.create = true, true
-			b, err := s.Build(ctx, rack, app, dir, f)
-			if err != nil {
-				return err
-			}
-			return s.AfterBuild(ctx, rack, app, b, PromoteFlags{Wait: wait, id: f.id})
+			return s.deploy(ctx, rack, app, dir, f, PromoteFlags{Wait: wait, id: f.id})
 		},
 	})
 	f.add(c.Flags())
@@ -60,6 +56,35 @@ func (s CLI) deployCommand() *cobra.Command {
 		c.MarkFlagsMutuallyExclusive("image", other)
 	}
 	return c
+}
+
+// deploy builds a directory and deploys it. If a port of a Compose file was taken for HTTP and does not speak it, it
+// does that once more, and publishes the port as Docker does. A script gets one answer, and so only the warning.
+func (s CLI) deploy(
+	ctx context.Context, rack *client.Client, app api.AppName, dir string, f *BuildFlags, p PromoteFlags,
+) error {
+	b, err := s.Build(ctx, rack, app, dir, f)
+	if err == nil {
+		err = s.AfterBuild(ctx, rack, app, b, p)
+	}
+	if err != nil || len(f.guessed) == 0 || f.Compose.NotHTTP != nil || b.Deployment == "" || !p.Wait || p.id || s.JSON {
+		return err
+	}
+	d, err := rack.Deployment(ctx, app, string(b.Deployment))
+	if err != nil || d.Receipt == nil {
+		return err
+	}
+	f.Compose.NotHTTP = map[string]int{}
+	for _, r := range d.Receipt.Services {
+		if r.NotHTTP != 0 && f.guessed[string(r.Service)] == r.NotHTTP {
+			f.Compose.NotHTTP[string(r.Service)] = r.NotHTTP
+			s.Say("Deploying again, with port %d of %s as plain TCP.", r.NotHTTP, r.Service)
+		}
+	}
+	if len(f.Compose.NotHTTP) == 0 {
+		return nil
+	}
+	return s.deploy(ctx, rack, app, dir, f, p)
 }
 
 // AfterBuild follows the deployment that the rack started after the build.

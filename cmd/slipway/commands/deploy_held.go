@@ -181,7 +181,8 @@ func (s CLI) addVolumeCommand() *cobra.Command {
 	service := ""
 	c := s.changeCommand(shell.Command{
 		Use: "add PATH", Short: "Add a volume", Args: shell.Between(1, 1),
-		Long:    "Keep what a service writes to a directory. Files that it has written there so far are not kept.",
+		Long: "Keep what a service writes to a directory. The deployment names the uploads and databases that it\n" +
+			"has written there so far, and how to bring them.",
 		Example: "  slipway volumes add /data",
 	}, func(args []string) api.ManifestChange {
 		return api.ManifestChange{Kind: api.AddVolume, Service: api.ServiceName(service), Path: args[0]}

@@ -43,6 +43,7 @@ func (s CLI) WatchDeployment(ctx context.Context, rack *client.Client, app api.A
 	if err != nil {
 		return fmt.Errorf("%w; the deployment continues, follow it with: slipway deploy --attach -a %s", err, app)
 	}
+	defer s.sayWarnings(last.Deployment.Receipt)
 	if last.Deployment.Status != api.DeploySucceeded {
 		return s.deploymentFailed(ctx, last, s.nameRelease(ctx, rack, app, last.Deployment.Previous))
 	}
@@ -57,6 +58,15 @@ func (s CLI) WatchDeployment(ctx context.Context, rack *client.Client, app api.A
 		s.visitFirst(ctx, last)
 	}
 	return cmp.Or(err, refused)
+}
+
+// sayWarnings prints what the nodes have noticed during a deployment. r may be nil.
+func (s CLI) sayWarnings(r *api.Receipt) {
+	for _, service := range cmp.Or(r, &api.Receipt{}).Services {
+		for _, text := range service.Warnings {
+			fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(text))
+		}
+	}
 }
 
 // printFollowHint tells a user who interrupts the command that the rack continues, and how to follow it again.
@@ -113,7 +123,7 @@ func (s CLI) printURLs(u api.DeploymentUpdate) error {
 		if s.brief() && len(service.Domains) > 0 {
 			text += ", " + strings.Join(service.Domains, ", ")
 		}
-		if slices.ContainsFunc(u.Processes, func(p api.ProcessInfo) bool {
+		if end.Done || slices.ContainsFunc(u.Processes, func(p api.ProcessInfo) bool {
 			return p.Service == service.Name && p.Kind == api.KindRun && p.Command == string(api.HookOnce)
 		}) {
 			text = fmt.Sprintf("%s v%d has run to its end", service.Name, u.Release.Number)
@@ -158,6 +168,8 @@ func deploymentError(u api.DeploymentUpdate, previous string) error {
 	}
 	switch {
 	case d.Status == api.DeploySuperseded, d.Stranded:
+	case d.Stays:
+		text += "; the other services keep running, and the rack goes on trying"
 	case d.Previous != "":
 		text += "; " + previous + " is active again"
 	default:

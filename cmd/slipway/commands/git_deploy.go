@@ -30,7 +30,6 @@ func (s CLI) deployCommit(ctx context.Context, rack *client.Client, t gitTarget,
 	if err != nil {
 		return err
 	}
-	verbs := s
 	f := &BuildFlags{
 		promote: true, create: true, commit: commit, Compose: source.ComposeFlags{Pushed: true},
 		description: fmt.Sprintf("%s %.10s %.200s", t.branch, commit, subject),
@@ -38,11 +37,7 @@ func (s CLI) deployCommit(ctx context.Context, rack *client.Client, t gitTarget,
 	if f.project = source.ProjectIn(ctx, s.Shell, "."); f.project != nil {
 		f.project.Dir = path.Clean("/" + t.dir)[1:]
 	}
-	b, err := verbs.Build(ctx, rack, t.app, filepath.Join(files, t.dir), f)
-	if err != nil {
-		return err
-	}
-	return verbs.AfterBuild(ctx, rack, t.app, b, PromoteFlags{Wait: true})
+	return s.deploy(ctx, rack, t.app, filepath.Join(files, t.dir), f, PromoteFlags{Wait: true})
 }
 
 // checkOut writes the files of a commit.

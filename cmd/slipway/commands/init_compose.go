@@ -44,7 +44,7 @@ func (s CLI) initFromCompose(ctx context.Context, dir string, flags source.Compo
 	if err := create(root, name, manifest.SchemaLine+m.Text); err != nil {
 		return true, fmt.Errorf("write %s: %w", name, err)
 	}
-	doc := written{Wrote: []string{name}, Kept: []string{}, Checks: append([]string{}, m.Compose.Notes...)}
+	doc := written{Wrote: []string{name}, Kept: []string{}, Checks: append([]string{}, m.Compose.Warnings...)}
 	for _, service := range m.Compose.Services {
 		doc.Decisions = append(doc.Decisions, detect.Decision{What: service, From: m.Name})
 	}

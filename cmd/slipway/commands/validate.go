@@ -132,7 +132,7 @@ func (s CLI) printManifest(file source.ManifestFile, m *manifest.Manifest) error
 	if err := s.printWarnings(m.Warnings); err != nil {
 		return err
 	}
-	for _, note := range append(file.Notes(), m.Notes()...) {
+	for _, note := range append(file.Notes(true), m.Notes()...) {
 		if err := s.Println(shell.Clean(note)); err != nil {
 			return err
 		}

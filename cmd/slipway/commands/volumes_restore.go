@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,13 +23,15 @@ type volumeRestore struct {
 func (s CLI) restoreVolumesCommand() *cobra.Command {
 	r := &volumeRestore{CLI: s}
 	c := s.NewCommand(shell.Command{
-		Use: "restore SERVICE|ID [BACKUP]", Short: "Restore the volumes of a service, or one path", Args: shell.Between(1, 2),
+		Use: "restore SERVICE|ID [BACKUP|PROCESS]", Short: "Restore the volumes of a service, or one path", Args: shell.Between(1, 2),
 		Long: "Replace all volumes of a service with a backup (default: the newest). The service need not run, and its\n" +
 			"node may be lost. The rack unpacks the backup into a new generation on any node, compares it, and only\n" +
 			"then restarts the service on it. The old generation is kept for a day, see: slipway volumes\n\n" +
 			"With --path, replace only one file or directory, as the processes see it. The volumes are backed up\n" +
 			"first, and the service restarts. With --from, take the backup of the same service of another app.\n" +
-			"If you interrupt the command, the rack continues.",
+			"If you interrupt the command, the rack continues.\n\n" +
+			"With a process that has ended, move the databases and uploads that it had outside its volumes into\n" +
+			"those that the service has now. `slipway status` names such processes for a day.",
 		Example: "  slipway volumes restore web\n  slipway volumes restore web KABCDEFGHIJ --path /data/uploads/logo.png\n" +
 			"  slipway volumes restore web --from shop -a shop-staging",
 		Run: r.run,
@@ -44,6 +47,9 @@ func (r *volumeRestore) run(ctx context.Context, args []string) error {
 	rack, app, err := r.Open(ctx)
 	if err != nil {
 		return err
+	}
+	if len(args) == 2 && strings.HasPrefix(args[1], "p") { // the ID of a backup is in capitals
+		return r.rescue(ctx, rack, app, api.ServiceName(args[0]), api.ProcessID(args[1]))
 	}
 	source, b, err := chooseVolumeBackup(ctx, rack, cmp.Or(api.AppName(r.from), app), args[0], args[1:])
 	if err != nil {

@@ -40,6 +40,8 @@ type Options struct {
 	Previous string
 	// UpdateEnv lets the values of Shell and of files win over those in Env.
 	UpdateEnv bool
+	// NotHTTP has the ports that were taken for HTTP and do not speak it, by the name of their service in the manifest.
+	NotHTTP map[string]int
 }
 
 // App is what Compose files describe.
@@ -58,13 +60,15 @@ type App struct {
 	Services []string
 	// Notes say what became of ports, paths and databases, and what has no effect.
 	Notes []string
-	// Warnings are those of the Notes that say where data will not be.
+	// Warnings are those of the Notes that say where data will not be, or what becomes public.
 	Warnings []string
 	// Data and Secret are paths of the source that no release needs: directories that became volumes, and the files
 	// that variables come from.
 	Data, Secret []string
 	// OnlyDatabases says that there is no service but databases, as in a file that is only for developers.
 	OnlyDatabases bool
+	// Guessed has the ports with a URL of which the files do not say that they speak HTTP, as in Options.NotHTTP.
+	Guessed map[string]int
 
 	origins []origin
 }
@@ -138,7 +142,9 @@ type converter struct {
 	secrets   map[string]string // marked texts, by name
 	dotEnvOf  map[string]string // the included .env that has a variable; "" for that of the project
 	data      []string          // see App.Data
-	copies    []string          // the paths that are files of the release, and mounted for writing
+	copies    []*hostPath       // the files of the release that are mounted for writing
+	ports     int               // how many are published
+	guessed   map[string]int    // see App.Guessed
 
 	bases map[*types.BuildConfig]map[string]string // see basesOf
 }
@@ -146,6 +152,10 @@ type converter struct {
 // Read converts the Compose files of a directory. If they have mistakes, or ask for what a rack cannot give, the error
 // is a *manifest.Problems.
 func Read(ctx context.Context, o Options) (*App, error) {
+	return inTime(ctx, func() (*App, error) { return read(ctx, o) })
+}
+
+func read(ctx context.Context, o Options) (*App, error) {
 	root, err := filepath.Abs(o.Dir)
 	if err == nil {
 		root, err = filepath.EvalSymlinks(root)
@@ -157,7 +167,7 @@ func Read(ctx context.Context, o Options) (*App, error) {
 		report: &report{}, options: o, root: root, dir: root, vars: newVariables(o), memory: recall(o.Previous),
 		names: map[string]string{}, databases: map[string]*database{}, paths: map[string]*hostPath{},
 		configs: map[string]string{}, secrets: map[string]string{}, dotEnvOf: map[string]string{},
-		rooted: map[string]string{}, bases: map[*types.BuildConfig]map[string]string{},
+		guessed: map[string]int{}, rooted: map[string]string{}, bases: map[*types.BuildConfig]map[string]string{},
 		top: draft.New("generate", "resources", "volumes", "configs", "services", "balancers"),
 	}
 	model := c.load(ctx)
@@ -171,6 +181,7 @@ func Read(ctx context.Context, o Options) (*App, error) {
 	app := &App{
 		File: c.files[0].name, Data: c.data, Secret: c.vars.files, OnlyDatabases: len(c.databases) == len(c.services),
 	}
+	app.Guessed = c.guessed
 	app.Set, app.Kept = c.vars.changes()
 	app.Env, app.Notes, app.Warnings = c.vars.environment(), c.notes, c.warnings
 	for _, s := range c.services {
@@ -209,6 +220,7 @@ func (c *converter) convert(model map[string]any) {
 		}
 	}
 	c.publish()
+	c.closeToOthers()
 	c.forgetEmpty()
 	c.noteCopies()
 	c.noteNetworks()

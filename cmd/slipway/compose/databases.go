@@ -89,16 +89,19 @@ func (c *converter) findDatabases() {
 				"service another name and import an export of the data", s.Name, why)
 		case storesData(image) && !c.runsOnce(s):
 			c.memory.Databases[s.Name] = staysService
-			c.note(at, "the database %s stays a service, because %v; %s", s.Name, why, backupsOf(s))
+			c.noteService(at, s, why)
 		}
 	}
 }
 
-func backupsOf(s types.ServiceConfig) string {
+// noteService says why a database is no resource.
+func (c *converter) noteService(at place, s types.ServiceConfig, why error) {
+	const text = "the database %s stays a service, because %v; "
 	if slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool { return !v.ReadOnly }) {
-		return "its volumes are backed up as files, not as dumps"
+		c.note(at, text+"its volumes are backed up as files, not as dumps", s.Name, why)
+	} else {
+		c.warn(at, text+"it has no volume, so its data end with its process", s.Name, why)
 	}
-	return "it has no volume, so its data end with its process"
 }
 
 // database describes a service as a resource, or says why it cannot be one.
@@ -284,5 +287,9 @@ func (c *converter) resource(s types.ServiceConfig, d *database) {
 	}
 	c.mountConfigs(t, s)
 	c.mountSecrets(t, s)
-	c.note(c.in(s.Name, "image"), "service %s becomes a resource of the type %s, with backups%s", s.Name, d.kind, bring)
+	say := c.note
+	if bring != "" {
+		say = c.warn
+	}
+	say(c.in(s.Name, "image"), "service %s becomes a resource of the type %s, with backups%s", s.Name, d.kind, bring)
 }

@@ -46,6 +46,10 @@ func (c *converter) parseEnv(at place, path, format string, lookup dotenv.Lookup
 	text, found := c.readValues(at, path)
 	text, at = strings.TrimPrefix(manifest.Text([]byte(text)), "\uFEFF"), place{file: c.short(path)}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) + "\n"
+	if line := tooLargeAt(text, lookup); line > 0 && format != "raw" {
+		c.problem(place{at.file, line}, "its variables add up to more than %d MiB; refer to fewer of them", valuesMax>>20)
+		return nil, found
+	}
 	all, err := parseRaw(text), error(nil)
 	if format != "raw" {
 		all, err = dotenv.UnmarshalWithLookup(text, lookup)

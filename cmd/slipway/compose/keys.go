@@ -45,7 +45,8 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 		secrets.*.name secrets.*.environment secrets.*.file secrets.*.external
 		configs.*.name configs.*.content configs.*.environment configs.*.file configs.*.external
 		S.build.context S.build.dockerfile S.build.args S.build.target S.cap_add S.cap_drop S.command S.container_name
-		S.configs.source S.configs.target S.secrets.source S.secrets.target S.cpus S.depends_on S.deploy.mode
+		S.configs.source S.configs.target S.configs.mode S.secrets.source S.secrets.target S.cpus
+		S.depends_on S.deploy.mode
 		S.deploy.replicas S.deploy.resources.limits.cpus S.deploy.resources.limits.memory
 		S.deploy.resources.reservations.cpus S.deploy.resources.reservations.memory S.deploy.resources.reservations.devices
 		S.deploy.restart_policy.condition S.dns S.dns_opt S.dns_search S.domainname S.entrypoint S.env_file S.environment
@@ -76,7 +77,7 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 	add(noEffect, "the rack places, replaces and rolls back copies by its own rules",
 		`S.deploy.rollback_config S.deploy.update_config S.deploy.placement S.deploy.restart_policy.delay
 		S.deploy.restart_policy.max_attempts S.deploy.restart_policy.window`)
-	add(noEffect, ownOwner, `S.configs.uid S.configs.gid S.configs.mode S.secrets.uid S.secrets.gid S.secrets.mode
+	add(noEffect, ownOwner, `S.configs.uid S.configs.gid S.secrets.uid S.secrets.gid S.secrets.mode
 		S.volumes.tmpfs.mode`)
 	add(noEffect, "a process has the groups and the umask of its image", `S.group_add S.umask`)
 	add(noEffect, "all processes run in the same kind of container", `S.isolation S.userns_mode`)

@@ -76,7 +76,7 @@ func TestTakenKeysChangeTheResult(t *testing.T) {
 		"entrypoint": "[]", "env_file": "a.env", "environment": "[A=b]", "extends": "other", "extra_hosts": `["a:10.0.0.1"]`,
 		"gpus": "all", "healthcheck": "{disable: true}", "hostname": "a", "image": "a", "init": "true", "ipc": "host",
 		"links": `["other:a"]`, "mem_limit": "1g", "mem_reservation": "1g", "network_mode": "none", "pid": "host", "ports": "[80]",
-		"privileged": "true", "profiles": "[a]", "read_only": "true", "restart": `"no"`, "scale": "2", "shm_size": "1g",
+		"privileged": "true", "profiles": "[a]", "read_only": "true", "restart": "always", "scale": "2", "shm_size": "1g",
 		"security_opt": "[no-new-privileges]", "stdin_open": "true", "stop_grace_period": "1m", "stop_signal": "SIGINT",
 		"sysctls": "[net.core.somaxconn=1]", "tmpfs": "/a", "tty": "true", "ulimits": "{nofile: 1}", "user": "a", "uts": "host",
 		"volumes_from": "[other]", "working_dir": "/a",

@@ -21,6 +21,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"slipway/api/pattern"
+	"slipway/internal/yamlsize"
 	"slipway/manifest"
 )
 
@@ -73,10 +74,14 @@ func (c *converter) callLibrary(ctx context.Context, details types.ConfigDetails
 		}
 		o.Interpolate.TypeCastMapping = maps.Clone(o.Interpolate.TypeCastMapping)
 		maps.Copy(o.Interpolate.TypeCastMapping, c.vars.casts())
+		o.Interpolate.TypeCastMapping["services.*.ports.*"] = c.countPorts
 	})
 	if err == nil {
 		model["name"] = c.vars.project
 		model, err = normalize(model)
+	}
+	if err == nil {
+		err = c.countWays(model)
 	}
 	if err == nil {
 		c.project, err = loader.ModelToProject(model, options, details)
@@ -159,6 +164,9 @@ func (c *converter) open(path string) (string, error) {
 	f, doc := file{name: c.short(path)}, yaml.Node{}
 	if yaml.Unmarshal([]byte(text), &doc) == nil && len(doc.Content) > 0 { // else the library says what is wrong
 		f.root = doc.Content[0]
+		if large := yamlsize.Check(f.root); large != nil {
+			return "", fmt.Errorf("%s%s", place{f.name, large.Line}.prefix(), large.Message)
+		}
 	}
 	c.files = append(c.files, f)
 	var head struct{ Include []yaml.Node }

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"maps"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -19,6 +20,17 @@ type memory struct {
 	// EnvFiles has the variable of the app for each name in each file.
 	EnvFiles map[string]map[string]string `yaml:"envFiles,omitempty"`
 	Secrets  map[string]secretMemory      `yaml:"secrets,omitempty"`
+	// Seeds are the paths whose volumes start with their files.
+	Seeds []string `yaml:"seeds,omitempty"`
+	// TCP has the ports of each service that were found not to speak HTTP.
+	TCP map[string][]uint32 `yaml:"tcp,omitempty"`
+	// Closed means that other apps cannot call the services that publish nothing. Apps that ran before this was so are
+	// open.
+	Closed bool `yaml:"closed,omitempty"`
+
+	// The rest of the manifest has these: the port with a URL of each service, and which run once.
+	urls map[string]string
+	once map[string]bool
 }
 
 // secretMemory is the variable that has a secret, and whether its file has a newline after that.
@@ -34,7 +46,8 @@ const memoryKey = "x-compose"
 func recall(manifest string) *memory {
 	m := &memory{
 		Volumes: map[string]string{}, Databases: map[string]string{}, EnvFiles: map[string]map[string]string{},
-		Secrets: map[string]secretMemory{},
+		Secrets: map[string]secretMemory{}, TCP: map[string][]uint32{}, Closed: manifest == "",
+		urls: map[string]string{}, once: map[string]bool{},
 	}
 	var doc map[string]yaml.Node
 	if yaml.Unmarshal([]byte(manifest), &doc) != nil {
@@ -44,7 +57,17 @@ func recall(manifest string) *memory {
 	if n, ok := doc[memoryKey]; !ok || n.Decode(&read) != nil {
 		return m
 	}
-	m.Files = read.Files
+	m.Files, m.Seeds, m.Closed = read.Files, read.Seeds, read.Closed
+	maps.Copy(m.TCP, read.TCP)
+	var services map[string]struct {
+		Port string
+		Once bool
+	}
+	n := doc["services"]
+	_ = n.Decode(&services) // it skips what x-slipway has given another form
+	for name, s := range services {
+		m.urls[name], m.once[name] = s.Port[strings.LastIndexByte(s.Port, ':')+1:], s.Once
+	}
 	maps.Copy(m.Volumes, read.Volumes)
 	maps.Copy(m.Databases, read.Databases)
 	maps.Copy(m.Secrets, read.Secrets)

@@ -64,7 +64,7 @@ func (c *converter) writeMounts(t *draft.Table, s types.ServiceConfig) {
 	for _, v := range s.Volumes {
 		switch p := c.paths[v.Source]; {
 		case v.Type == types.VolumeTypeVolume:
-			c.mountNamed(t, s.Name, v)
+			c.mountNamed(t, v)
 		case v.Type == types.VolumeTypeTmpfs:
 			mountMemory(t, v.Target, cmp.Or(v.Tmpfs, &types.ServiceVolumeTmpfs{}).Size)
 		case v.Type != types.VolumeTypeBind:
@@ -72,13 +72,16 @@ func (c *converter) writeMounts(t *draft.Table, s types.ServiceConfig) {
 		case p == nil, p.rel == "" && p.volume == "": // reported
 		case p.volume != "":
 			c.mountVolume(t, p.volume, v)
+			if p.seed {
+				c.top.Table("volumes").Table(p.volume).Text("config", c.config(p.rel, "file", p.rel))
+			}
 		default:
 			c.mountFiles(t, p, v)
 		}
 	}
 	for _, entry := range s.Tmpfs {
 		target, options, _ := strings.Cut(entry, ":")
-		mountMemory(t, target, c.sizeOption(s.Name, options))
+		mountMemory(t, target, c.sizeOption(options))
 	}
 	if s.ShmSize > 0 && !mountsAt(s.Volumes, "/dev/shm") {
 		mountMemory(t, "/dev/shm", s.ShmSize)
@@ -101,11 +104,11 @@ func secretPath(use types.ServiceSecretConfig) string {
 }
 
 // sizeOption returns the size in the options of a tmpfs, or 0.
-func (c *converter) sizeOption(service, options string) (size types.UnitBytes) {
+func (c *converter) sizeOption(options string) (size types.UnitBytes) {
 	for option := range strings.SplitSeq(options, ",") {
 		text, isSize := strings.CutPrefix(option, "size=")
 		if option != "" && option != "rw" && (!isSize || size.DecodeMapstructure(text) != nil) {
-			c.note(c.in(service, "tmpfs"), "no effect: the option %s of tmpfs (of %s)", option, service)
+			c.note(place{}, "no effect: the options of tmpfs, but for its size")
 		}
 	}
 	return size
@@ -120,11 +123,11 @@ func mountMemory(t *draft.Table, target string, size types.UnitBytes) {
 }
 
 // mountNamed mounts a volume that has a name, or is a service's own.
-func (c *converter) mountNamed(t *draft.Table, service string, v types.ServiceVolumeConfig) {
+func (c *converter) mountNamed(t *draft.Table, v types.ServiceVolumeConfig) {
 	declared, at := c.project.Volumes[v.Source], c.at("volumes", v.Source)
 	switch options := declared.DriverOpts; {
 	case options["type"] == "tmpfs":
-		mountMemory(t, v.Target, c.sizeOption(service, options["o"]))
+		mountMemory(t, v.Target, c.sizeOption(options["o"]))
 		c.note(at, "volume %s is in memory, so each process has its own", v.Source)
 		return
 	case len(options) > 0 || declared.Driver != "" && declared.Driver != "local":
@@ -183,7 +186,11 @@ func (c *converter) mountConfigs(t *draft.Table, s types.ServiceConfig) {
 			key, value = "file", rel
 		}
 		id := c.config(use.Source, key, c.vars.text(value, "config", use.Source))
-		mountConfig(t, id, path.Join("/", cmp.Or(use.Target, use.Source)))
+		mount := mountConfig(t, id, path.Join("/", cmp.Or(use.Target, use.Source)))
+		if key == "value" && use.Mode != nil { // Compose copies such a file into the container
+			mount.Flag("executable", *use.Mode&0o111 != 0)
+			mount.Flag("writable", *use.Mode&0o222 != 0)
+		}
 	}
 }
 

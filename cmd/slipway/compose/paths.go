@@ -26,6 +26,7 @@ type hostPath struct {
 	written  bool   // a service may write to it
 	settings bool   // it is mounted where programs have their settings
 	empty    bool   // it is a volume that nothing can fill
+	seed     bool   // it is a volume that starts with its files
 	// The first mount of it, for messages.
 	service, target string
 	// A mount of it that is not read-only, if one is.
@@ -131,6 +132,9 @@ func (c *converter) decide(p *hostPath) {
 	wasFiles, onDisk := slices.Contains(c.memory.Files, p.key()), exists(full)
 	p.volume = c.memory.Volumes[p.key()]
 	switch isFile := onDisk && !isDir(full); {
+	case p.volume != "" && slices.Contains(c.memory.Seeds, p.key()) && !isFile && c.look(p.rel).fits():
+		p.seed = true // for its clones
+		return
 	case p.volume != "":
 		c.data = appendNew(c.data, p.rel)
 		if c.look(p.rel).files > 0 {
@@ -152,6 +156,12 @@ func (c *converter) decide(p *hostPath) {
 			return
 		}
 	}
+	if p.seed {
+		c.memory.Volumes[p.key()], c.memory.Seeds = p.volume, appendNew(c.memory.Seeds, p.key())
+		c.note(at, "%s becomes the volume %s, which starts with its files; later deployments do not change them",
+			p.key(), p.volume)
+		return
+	}
 	if p.volume != "" {
 		c.memory.Volumes[p.key()], c.data = p.volume, appendNew(c.data, p.rel)
 		hasFiles := c.look(p.rel).files > 0
@@ -162,11 +172,11 @@ func (c *converter) decide(p *hostPath) {
 	c.memory.Files = appendNew(c.memory.Files, p.key())
 	for _, file := range c.vars.files {
 		if p.rel == "." || strings.HasPrefix(file+"/", p.rel+"/") {
-			c.note(at, "%s is mounted with %s, and so is stored UNENCRYPTED; if it has secrets, move it out", file, p.key())
+			c.warn(at, "%s is mounted with %s, and so is stored UNENCRYPTED; if it has secrets, move it out", file, p.key())
 		}
 	}
 	if p.written {
-		c.copies = append(c.copies, p.key())
+		c.copies = append(c.copies, p)
 	}
 }
 
@@ -175,7 +185,7 @@ func (c *converter) noteVolume(at place, p *hostPath, hasFiles bool) {
 	case p.empty:
 		c.note(at, "%s has no files, and no service writes to it", p.key())
 	case hasFiles:
-		c.note(at, "%s becomes the volume %s, and its files are NOT sent. To bring them, deploy and run: slipway cp %s %s",
+		c.warn(at, "%s becomes the volume %s, and its files are NOT sent. To bring them, deploy and run: slipway cp %s %s",
 			p.key(), p.volume, shellWord(p.key()), shellWord(c.names[cmp.Or(p.writer, p.service)]+":"+
 				path.Clean(cmp.Or(p.writes, p.target))))
 	default:
@@ -206,10 +216,12 @@ func (c *converter) volumeFor(p *hostPath) string {
 	}
 	switch looksLikeData := dataPath.MatchString(p.rel) || dataPath.MatchString(p.target); {
 	case found.files == 0, found.unreadable:
+	case found.tracked && p.written && (looksLikeData || found.database) && !p.settings && p.rel != "." && found.fits():
+		p.seed = true
 	case found.tracked:
 		return ""
 	case !p.written: // nothing could ever fill a volume
-		if found.size <= api.ConfigBytesMax && found.files <= api.ConfigFilesMax {
+		if found.fits() {
 			return ""
 		}
 	case found.ignored, found.database, looksLikeData && !p.settings:
@@ -227,6 +239,11 @@ type content struct {
 	unreadable bool // as what a container has written often is
 	tracked    bool // git has some of the files
 	ignored    bool // git ignores all
+}
+
+// fits reports whether it has files, and a release can hold them.
+func (c content) fits() bool {
+	return c.files > 0 && !c.unreadable && c.size <= api.ConfigBytesMax && c.files <= api.ConfigFilesMax
 }
 
 // look describes a directory of the source. It does not count beyond what a release could hold.
@@ -300,10 +317,22 @@ func (c *converter) freeVolume(wanted string) string {
 	return name
 }
 
-// noteCopies names the files that a service may change in Compose, and whose changes a rack does not keep.
+// noteCopies names the files that a service may change in Compose, and whose changes a rack does not keep. Hardly any
+// writes to a single file, or among its settings.
 func (c *converter) noteCopies() {
-	if len(c.copies) > 0 {
-		c.note(place{}, "files of the release: %s. What a service writes there is LOST when its process ends; for data, "+
-			"mount a named volume, and for settings add :ro", list(c.copies))
+	var dirs, others []string
+	for _, p := range c.copies {
+		if !p.settings && isDir(filepath.Join(c.root, p.rel)) {
+			dirs = append(dirs, p.key())
+		} else {
+			others = append(others, p.key())
+		}
+	}
+	if len(others) > 0 {
+		c.note(place{}, "files of the release: %s. Each process has a copy, which goes with it", list(others))
+	}
+	if len(dirs) > 0 {
+		c.warn(place{}, "files of the release: %s. What a service writes there is LOST when its process ends; for data, "+
+			"mount a named volume, and for settings add :ro", list(dirs))
 	}
 }

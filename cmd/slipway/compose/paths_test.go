@@ -24,7 +24,7 @@ certs/
 	d := deploy(t, withGit(t, project(t, files), "empty", "site", "data"))
 	equal(t, d.Data, []string{"app", "empty", "missing", "state", "uploads"})
 	d.says(t, "./state becomes the volume state, and its files are NOT sent", "slipway cp ./state web:/c",
-		"files of the release: ./data, ./new, ./site. What a service writes there is LOST")
+		"./data becomes the volume data, which starts with its files", "files of the release: ./new, ./site. What a service writes there is LOST")
 
 	equal(t, deploy(t, Options{Dir: project(t, files)}).Data, []string{"app", "data", "empty", "missing", "uploads"})
 	equal(t, deploy(t, Options{Dir: project(t, files), Committed: true}).Data, []string{"empty", "missing"})

@@ -25,6 +25,7 @@ var (
 		5900, 6379, 6432, 6543, 6881, 7687, 8024, 8554, 8883, 9042, 9092, 9300, 11211, 22000, 25565, 26257, 27017, 50000,
 		51413, 64738,
 	}
+	databasePorts = []uint32{1433, 1521, 3306, 5432, 6379, 9042, 11211, 27017}
 	// backend matches images whose HTTP is for other services or for operators, and often has no login.
 	backend = pattern.New(`adminer|phpmyadmin|pgadmin|mongo-express|mailhog|mailpit|maildev|mailcatcher|minio|` +
 		`prometheus|exporter|tika|gotenberg|ollama|chrom(e|ium)|-fpm|:fpm`)
@@ -37,8 +38,15 @@ type port struct {
 	private bool   // published on an address that only the host or its neighbours reach
 }
 
-func portsOf(s types.ServiceConfig) (all []port) {
+func (c *converter) portsOf(s types.ServiceConfig) (all []port) {
 	for _, p := range s.Ports {
+		if name := c.names[s.Name]; p.AppProtocol == "" && c.options.NotHTTP[name] == int(p.Target) &&
+			!slices.Contains(c.memory.TCP[s.Name], p.Target) {
+			c.memory.TCP[s.Name] = append(c.memory.TCP[s.Name], p.Target)
+		}
+		if p.AppProtocol == "" && slices.Contains(c.memory.TCP[s.Name], p.Target) {
+			p.AppProtocol = "tcp"
+		}
 		first, _, _ := strings.Cut(p.Published, "-")
 		listen, _ := strconv.ParseUint(first, 10, 16) // 0 if Docker would choose
 		address, err := netip.ParseAddr(strings.Trim(p.HostIP, "[]"))
@@ -94,25 +102,57 @@ func mainPort(ports []port, may func(port) bool) (main port) {
 // chooseURLs returns the port with a URL for each service that has one. Ports that are private get one only if the
 // file has no public port for HTTP: then it is written for a reverse proxy on the host, which the router replaces.
 func (c *converter) chooseURLs() map[string]port {
+	urls := c.urlsAmong(func(_ types.ServiceConfig, p port) bool { return !p.private })
+	if len(urls) > 0 {
+		return urls
+	}
+	urls = c.urlsAmong(func(s types.ServiceConfig, p port) bool {
+		return p.declared() && !backend.MatchString(c.vars.value(s.Image)) ||
+			c.memory.urls[c.names[s.Name]] == strconv.Itoa(int(p.Target))
+	})
+	if len(urls) > 0 {
+		return urls
+	}
+	return c.guessURL()
+}
+
+// urlsAmong returns the main port of each service, among those that may get a URL.
+func (c *converter) urlsAmong(may func(types.ServiceConfig, port) bool) map[string]port {
 	urls := map[string]port{}
-	choose := func(may func(port) bool, guess bool) {
-		for _, s := range c.services {
-			image := c.vars.value(s.Image)
-			if c.databases[s.Name] != nil || c.runsOnce(s) || hasKey(urls, s.Name) || guess && backend.MatchString(image) {
-				continue
-			}
-			stores := storesData(image)
-			if p := mainPort(portsOf(s), func(p port) bool { return may(p) && (!stores || p.declared()) }); p.Target != 0 {
-				urls[s.Name] = p
-			}
+	for _, s := range c.services {
+		if c.databases[s.Name] != nil || c.runsOnce(s) {
+			continue
+		}
+		stores := storesData(c.vars.value(s.Image))
+		if p := mainPort(c.portsOf(s), func(p port) bool { return may(s, p) && (!stores || p.declared()) }); p.Target != 0 {
+			urls[s.Name] = p
 		}
 	}
-	choose(func(p port) bool { return !p.private }, false)
-	if len(urls) == 0 {
-		choose(func(p port) bool { return p.rank() >= 3 }, true)
-	}
-	if len(urls) == 0 {
-		choose(func(port) bool { return true }, true)
+	return urls
+}
+
+// guessURL returns the private port that is the site, if only one can be. A wrong guess would publish an API that has
+// no login.
+func (c *converter) guessURL() (urls map[string]port) {
+	for _, least := range []int{3, 1} {
+		var could []string
+		urls = c.urlsAmong(func(s types.ServiceConfig, p port) bool {
+			own, _ := s.Extensions[extension].(map[string]any)
+			image := c.vars.value(s.Image)
+			may := p.rank() >= least && !backend.MatchString(image) && !storesData(image) && own["internal"] != true
+			if may {
+				could = appendNew(could, fmt.Sprintf("%d of %s", p.Target, s.Name))
+			}
+			return may
+		})
+		if len(could) > 1 {
+			c.problem(c.in(sortedKeys(urls)[0], "ports"), "all ports are published only on this machine, and the site could "+
+				"be %s. Write its port in the long form with app_protocol: http, which makes it public. For an app without "+
+				"a URL, give these services %s: {internal: true}", strings.Join(could, " or "), extension)
+		}
+		if len(could) > 0 {
+			break
+		}
 	}
 	return urls
 }
@@ -122,20 +162,40 @@ func (c *converter) publish() {
 	urls := c.chooseURLs()
 	for _, s := range c.services {
 		var fates []string
-		for _, p := range portsOf(s) {
-			fates = appendNew(fates, c.publishPort(s, p, urls[s.Name]))
+		say, main := c.note, urls[s.Name]
+		for _, p := range c.portsOf(s) {
+			fates = appendNew(fates, c.publishPort(s, p, main))
 		}
 		const most = 12 // a range has hundreds
 		if len(fates) > most {
 			fates = append(fates[:most], fmt.Sprintf("and so on for %d more", len(fates)-most))
 		}
+		if main.private && !main.declared() || c.hasBalancer(s) {
+			say = c.warn
+		}
 		if len(fates) > 0 {
-			c.note(c.in(s.Name, "ports"), "service %s: %s", s.Name, strings.Join(fates, "; "))
+			say(c.in(s.Name, "ports"), "service %s: %s", s.Name, strings.Join(fates, "; "))
+		}
+		if main.Target != 0 && !main.declared() {
+			c.guessed[c.names[s.Name]] = int(main.Target)
 		}
 	}
 	if len(urls) == 0 && len(c.databases) < len(c.services) {
 		c.note(place{}, "no service has a URL, because none publishes a port for HTTP; to give one a URL, add ports: [PORT]")
 	}
+	c.warnOfLocalhost(urls)
+}
+
+func balancerOf(service, protocol string) string {
+	if protocol == "udp" { // a balancer has each number once
+		return draft.Name(service[:min(len(service), 59)] + "-udp")
+	}
+	return service
+}
+
+func (c *converter) hasBalancer(s types.ServiceConfig) bool {
+	name := c.names[s.Name]
+	return c.top.HasIn("balancers", name) || c.top.HasIn("balancers", balancerOf(name, "udp"))
 }
 
 // publishPort writes one port, and returns what became of it. main is the port of the service that has a URL.
@@ -163,7 +223,8 @@ func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
 				"(to keep it private, add %s: {internal: true})", what, main.HostIP, extension)
 		}
 		return what + " gets a URL"
-	case p.HostIP == "" && p.AppProtocol == "" && storesData(c.vars.value(s.Image)):
+	case p.HostIP == "" && p.AppProtocol == "" &&
+		(storesData(c.vars.value(s.Image)) || c.memory.Closed && slices.Contains(databasePorts, p.Target)):
 		return fmt.Sprintf("%s is a database's and stays private (slipway proxy %s:%d); to publish it, write 0.0.0.0:%d:%d",
 			what, name, p.Target, p.listen, p.Target)
 	case p.private:
@@ -177,11 +238,7 @@ func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
 		c.refuse(s.Name, []string{"ports"}, what, "balancers speak TCP and UDP")
 		return ""
 	}
-	balancer := name
-	if p.Protocol == "udp" { // a balancer has each number once
-		balancer = draft.Name(name[:min(len(name), 59)] + "-udp")
-	}
-	t := c.top.Table("balancers").Table(balancer)
+	t := c.top.Table("balancers").Table(balancerOf(name, p.Protocol))
 	t.Text("service", name)
 	if listen := strconv.Itoa(int(p.listen)); p.Protocol == "udp" {
 		t.Table("ports").Table(listen).Number("port", int64(p.Target))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/api"
 	"slipway/api/pattern"
 	"slipway/cmd/slipway/draft"
 )
@@ -251,7 +252,7 @@ func (c *converter) writeOrder(t *draft.Table, s types.ServiceConfig) {
 			t.Table("dependsOn").Text(c.names[name], condition)
 		}
 	}
-	c.noteOldAddresses(s)
+	t.Table("docker").Text("restart", string(restartOf(s)))
 	switch once := c.runsOnce(s); {
 	case once && c.awaited(s, types.ServiceConditionCompletedSuccessfully):
 		t.Flag("once", true)
@@ -259,30 +260,6 @@ func (c *converter) writeOrder(t *draft.Table, s types.ServiceConfig) {
 		t.Flag("once", true)
 		c.note(c.in(s.Name, "restart"), "service %s runs once in each deployment, to its end; if it should keep running, "+
 			"give it restart: always", s.Name)
-	case restartOf(s) == types.RestartPolicyNo:
-		c.note(c.in(s.Name, "restart"), "service %s is started again if it ends; if it should run once, give it %s: {once: true}",
-			s.Name, extension)
-	}
-}
-
-// resolvesOnce matches the images of proxies that look a name up only when they start, unless they are told otherwise.
-var resolvesOnce = pattern.New(`(^|/)(nginx(-unprivileged)?|openresty|haproxy)([:@]|$)`)
-
-// noteOldAddresses names a service that may keep the address of a process after its end.
-func (c *converter) noteOldAddresses(s types.ServiceConfig) {
-	proxy := resolvesOnce.MatchString(c.vars.value(s.Image))
-	var others []string
-	for _, name := range sortedKeys(s.DependsOn) {
-		linked := slices.ContainsFunc(s.Links, func(link string) bool { return strings.HasPrefix(link+":", name+":") })
-		asked := s.DependsOn[name].Restart && !linked // the loader sets it for each link
-		if other, runs := c.project.Services[name]; runs && (asked || proxy && !c.runsOnce(other)) {
-			others = append(others, name)
-		}
-	}
-	if len(others) > 0 && !c.runsOnce(s) {
-		c.note(c.in(s.Name, "depends_on"), "service %s is not restarted with %s, whose new processes have new addresses; "+
-			"if it looks names up only when it starts, run this after each replacement: slipway restart %s",
-			s.Name, strings.Join(others, " or "), c.names[s.Name])
 	}
 }
 
@@ -301,25 +278,23 @@ func (c *converter) runsOnce(s types.ServiceConfig) bool {
 	if checked || len(s.Ports)+len(s.Expose) > 0 || s.GetScale() != 1 || c.awaited(s, types.ServiceConditionHealthy) {
 		return false
 	}
-	switch restartOf(s) {
-	case types.RestartPolicyNo:
-		return true
-	case types.RestartPolicyAlways, types.RestartPolicyUnlessStopped, "any":
-		return false
-	}
-	return setupName.MatchString(c.names[s.Name])
+	name := c.names[s.Name]
+	return restartOf(s) != api.RestartAlways && (c.memory.once[name] || setupName.MatchString(name))
 }
 
-// restartOf returns the policy that a service names, or "".
-func restartOf(s types.ServiceConfig) string {
+// restartOf returns the policy of a service.
+func restartOf(s types.ServiceConfig) api.Restart {
 	policy := s.Restart
 	if s.Deploy != nil && s.Deploy.RestartPolicy != nil {
 		policy = cmp.Or(s.Deploy.RestartPolicy.Condition, "any")
 	}
-	if policy == "none" || policy == "false" {
-		return types.RestartPolicyNo
+	switch {
+	case strings.HasPrefix(policy, types.RestartPolicyOnFailure):
+		return api.RestartOnFailure
+	case policy == "", policy == "none", policy == "false", policy == types.RestartPolicyNo:
+		return api.RestartNo
 	}
-	return policy
+	return api.RestartAlways
 }
 
 // awaited reports whether another service waits for one with a condition.

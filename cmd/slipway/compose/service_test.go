@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -20,19 +19,5 @@ func TestABuildArgumentThatIsOnlyNamed(t *testing.T) {
 			"-- .env --\nBASE=busybox\n-- Dockerfile --\nARG BASE\nFROM $BASE\n")})
 		equal(t, d.service(t, "web").Spec.Build.Args, []string{"BASE=busybox"})
 		lacks(t, d.Manifest, "busybox")
-	}
-}
-
-func TestAServiceThatMayKeepAnOldAddress(t *testing.T) {
-	for front, want := range map[string]bool{
-		"{image: 'nginx:1.27', depends_on: [web]}":                                      true,
-		"{image: shop, depends_on: {web: {condition: service_started, restart: true}}}": true,
-		"{image: shop, depends_on: [web]}":                                              false,
-		"{image: nginx, depends_on: [migrate]}":                                         false,
-	} {
-		d := deploy(t, Options{Dir: project(t, "services: {web: {image: a}, migrate: {image: a}, front: "+front+"}\n")})
-		if notes := strings.Join(d.Notes, "\n"); strings.Contains(notes, "slipway restart front") != want {
-			t.Errorf("%s has the notes\n%s", front, notes)
-		}
 	}
 }

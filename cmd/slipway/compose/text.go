@@ -2,6 +2,7 @@ package compose
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,6 +47,12 @@ type missingVariable struct {
 // substitute returns the value of a text of a Compose file. It goes on after a missing variable, to find them all.
 func (v *variables) substitute(text string, _ template.Mapping) (string, error) {
 	v.last = text
+	for _, m := range envReference.FindAllStringSubmatch(text, -1) {
+		value, _ := v.peek(m[1])
+		if v.added += len(value); v.added > valuesMax {
+			return "", fmt.Errorf("the variables add more than %d MiB to the file", valuesMax>>20)
+		}
+	}
 	value, err := template.Substitute(text, v.lookup)
 	if missing, ok := errors.AsType[*template.MissingRequiredError](err); ok {
 		v.missing = append(v.missing, missingVariable{missing, text})

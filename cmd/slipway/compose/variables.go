@@ -21,6 +21,7 @@ type variables struct {
 	offered map[string]string // the values that this machine has for variables of the app
 	derived map[string]string // values that are computed from others, at each deployment
 
+	added        int    // bytes of values that substitute has filled in
 	last         string // the text that substitute saw last
 	references   []reference
 	spelledNames map[string]bool // the names in references

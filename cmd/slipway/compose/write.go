@@ -33,13 +33,17 @@ const extension = "x-slipway"
 // extend adds what is under extension.
 func (c *converter) extend() {
 	for _, s := range c.services {
-		section := "services"
-		if c.databases[s.Name] != nil {
-			section = "resources"
-		}
-		c.merge(c.in(s.Name, extension), c.top.Table(section).Table(c.names[s.Name]), s.Extensions[extension])
+		c.merge(c.in(s.Name, extension), c.top.Table(c.sectionOf(s.Name)).Table(c.names[s.Name]), s.Extensions[extension])
 	}
 	c.merge(c.at(extension), c.top, c.project.Extensions[extension])
+}
+
+// sectionOf returns where the manifest has a service.
+func (c *converter) sectionOf(service string) string {
+	if c.databases[service] != nil {
+		return "resources"
+	}
+	return "services"
 }
 
 func (c *converter) merge(at place, t *draft.Table, value any) {

@@ -48,6 +48,12 @@ func (t *Table) get(key string) *yaml.Node {
 // Has reports whether a key is there.
 func (t *Table) Has(key string) bool { return t.find(key) != nil }
 
+// HasIn reports whether the table under a key has another key. It does not add that table.
+func (t *Table) HasIn(table, key string) bool {
+	n := t.find(table)
+	return n != nil && (&Table{n}).Has(key)
+}
+
 // Set gives a key a value.
 func (t *Table) Set(key string, value *yaml.Node) { *t.get(key) = *value }
 

@@ -108,16 +108,26 @@ func (e *evaluator) syntax(file File) (*hclsyntax.Body, error) {
 	}
 	body := parsed.Body.(*hclsyntax.Body)
 	_ = hclsyntax.VisitAll(body, func(n hclsyntax.Node) hcl.Diagnostics { // which finds no problems
-		if loop, ok := n.(*hclsyntax.ForExpr); ok {
-			loop.CollExpr = counted{&hclsyntax.ParenthesesExpr{Expression: loop.CollExpr}, e}
-			loop.ValExpr = counted{&hclsyntax.ParenthesesExpr{Expression: loop.ValExpr}, e}
+		switch n := n.(type) {
+		case *hclsyntax.ForExpr:
+			n.CollExpr, n.ValExpr = e.count(n.CollExpr), e.count(n.ValExpr)
+		case *hclsyntax.BinaryOpExpr:
+			n.LHS, n.RHS = e.count(n.LHS), e.count(n.RHS)
+		case *hclsyntax.FunctionCallExpr:
+			for i := 0; i < len(n.Args) && (n.Name == "try" || n.Name == "can"); i++ { // which evaluate these twice
+				n.Args[i] = e.count(n.Args[i])
+			}
 		}
 		return nil
 	})
 	return body, nil
 }
 
-// counted is a part of a loop. It is in parentheses, so that who walks the syntax still sees it.
+func (e *evaluator) count(x hclsyntax.Expression) counted {
+	return counted{&hclsyntax.ParenthesesExpr{Expression: x}, e}
+}
+
+// counted is a part of a loop or a computation. It is in parentheses, so that who walks the syntax still sees it.
 type counted struct {
 	hclsyntax.Expression
 	e *evaluator
@@ -138,6 +148,9 @@ func (e *evaluator) spend(v cty.Value) {
 		e.work += stepCost
 		if isText(v) {
 			e.work += len(v.AsString())
+		} else if v.IsKnown() && !v.IsNull() && v.Type() == cty.Number {
+			exponent := v.AsBigFloat().MantExp(nil) // to write a number takes the square of its digits
+			e.work += min(max(exponent, -exponent), workMax) * min(max(exponent, -exponent)/64, workMax)
 		}
 		return e.work <= workMax, nil
 	})

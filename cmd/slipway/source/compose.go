@@ -25,6 +25,8 @@ type ComposeFlags struct {
 	UpdateEnv bool
 	// Pushed means that the source is a commit that somebody has pushed. It gets no variables of this machine.
 	Pushed bool
+	// NotHTTP is that of compose.Options.
+	NotHTTP map[string]int
 }
 
 // Add defines the flags of a command that only reads.
@@ -72,7 +74,7 @@ func Read(ctx context.Context, s *shell.Shell, r Request) (ManifestFile, error) 
 	}
 	o := compose.Options{
 		Dir: r.Dir, File: r.Name, Profiles: r.Compose.Profiles, UpdateEnv: r.Compose.UpdateEnv, Committed: r.Compose.Pushed,
-		App: string(r.App),
+		App: string(r.App), NotHTTP: r.Compose.NotHTTP,
 	}
 	if !r.Compose.Pushed {
 		o.Shell, o.Git = s.Env, gitIn(ctx, s, r.Dir)
@@ -154,17 +156,23 @@ func (m ManifestFile) env() map[string]string {
 	return m.Compose.Env
 }
 
-// Notes says what became of the Compose files, if the manifest was written from some.
-func (m ManifestFile) Notes() (notes []string) {
+// Notes says what became of the Compose files, if the manifest was written from some. What loses data or opens a port
+// comes last. Without all, the rest is only counted.
+func (m ManifestFile) Notes(all bool) (notes []string) {
 	if m.Compose == nil {
 		return nil
 	}
 	for _, note := range m.Compose.Notes {
-		kind := "note: "
-		if slices.Contains(m.Compose.Warnings, note) {
-			kind = "warning: "
+		if !slices.Contains(m.Compose.Warnings, note) {
+			notes = append(notes, "note: "+shell.OneLine(note))
 		}
-		notes = append(notes, kind+shell.OneLine(note))
+	}
+	if !all && len(notes) > 0 {
+		notes = []string{fmt.Sprintf("%s: to read %s about what became of it, run: slipway validate", m.Name,
+			shell.Count(len(notes), "note"))}
+	}
+	for _, warning := range m.Compose.Warnings {
+		notes = append(notes, "warning: "+shell.OneLine(warning))
 	}
 	if kept := m.Compose.Kept; len(kept) > 0 {
 		notes = append(notes, "warning: the app keeps its own values of "+strings.Join(kept, ", ")+

@@ -40,12 +40,12 @@ const web = "services:\n  web:\n    image: shop:1\n"
 
 func TestComposeFilesAreRead(t *testing.T) {
 	src, err := Read(t.Context(), uploaded(t, ".env", "OWN=from-the-file",
-		"compose.yaml", web+"    environment: [A=$OWN, \"B=${GIVEN:?}\"]\n    volumes: [./data:/data]\n"))
+		"compose.yaml", web+"    environment: [A=$OWN, \"B=${GIVEN:?}\"]\n    ports: [\"2222:22\"]\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if src.Set["OWN"] != "from-the-file" || !strings.Contains(src.Manifest, "shop:1") ||
-		!strings.Contains(fmt.Sprint(src.Notes), "becomes the volume") {
+		!strings.Contains(fmt.Sprint(src.Notes), "port 22") {
 		t.Errorf("the source is %+v", src)
 	}
 }

@@ -1,0 +1,138 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/compose"
+	"slipway/cmd/slipway/draft"
+	"slipway/cmd/slipway/shell"
+	"slipway/cmd/slipway/source"
+	"slipway/internal/templates"
+)
+
+// templateInstall has the flags of `templates install`.
+type templateInstall struct {
+	CLI
+	templates.Options
+	yes bool
+}
+
+func (s CLI) installTemplateCommand() *cobra.Command {
+	i := &templateInstall{CLI: s}
+	c := s.NewCommand(shell.Command{
+		Use: "install NAME [VARIABLE=VALUE...]", Short: "Create an app from a template", Args: shell.Between(1, -1),
+		Long: "Show the files of a template, ask, and deploy it as a new app. Its secrets are generated, it gets the\n" +
+			"address that it has on this rack, and its databases become resources with backups. The rack holds its\n" +
+			"manifest. Without -a, the app has the name of the template.",
+		Example: "  slipway templates install wordpress -a blog --updates", Run: i.run,
+	})
+	c.Flags().BoolVar(&i.Updates, "updates", false, "try new images each night, and propose those that work")
+	c.Flags().BoolVarP(&i.yes, "yes", "y", false, "do not show the files, and do not ask")
+	return c
+}
+
+func (i *templateInstall) run(ctx context.Context, args []string) error {
+	rack, err := i.Connect(ctx)
+	if err == nil && len(args) > 1 {
+		i.Set, err = i.variables(ctx, args[1:], false)
+	}
+	if err != nil {
+		return err
+	}
+	t, err := rack.Template(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	app := api.AppName(cmp.Or(i.AppFlag, draft.Name(path.Base(t.Name))))
+	if _, err := rack.App(ctx, app); api.CodeOf(err) != api.CodeNotFound {
+		return cmp.Or[error](err, api.Errorf(api.CodeConflict, "app %s exists already; choose another name with -a", app))
+	}
+	project, m, err := ReadTemplate(ctx, t, app, i.Options)
+	if err != nil {
+		return err
+	}
+	if !i.yes {
+		fmt.Fprintf(i.Err, "%s\n\n", describeTemplate(t))
+	}
+	for _, warning := range slices.Concat(project.Warnings, m.Compose.Warnings) {
+		i.Say("warning: %s", shell.OneLine(warning))
+	}
+	if !i.yes {
+		if err := i.Confirm(ctx, fmt.Sprintf("Install %s as the app %s?", t.Name, app)); err != nil {
+			return err
+		}
+	}
+	return i.install(ctx, rack, app, project, m)
+}
+
+// install creates the app and deploys it. If the rack refuses the manifest, the app goes again.
+func (i *templateInstall) install(
+	ctx context.Context, rack *client.Client, app api.AppName, project *templates.Project, m source.ManifestFile,
+) error {
+	if err := i.Step("Creating "+string(app), func() (string, error) {
+		_, err := rack.CreateApp(ctx, app)
+		return "", err
+	}); err != nil {
+		return err
+	}
+	var result api.ManifestResult
+	var err error
+	if env := m.Compose.Env; len(env) > 0 {
+		_, err = rack.SetEnv(ctx, app, client.EnvChange{Set: env})
+	}
+	if err == nil {
+		result, err = rack.ChangeManifest(ctx, app, api.ManifestChange{Kind: api.SetText, Text: m.Text})
+	}
+	if err != nil {
+		if api.CodeOf(err) != api.CodeUnavailable {
+			_ = rack.DeleteApp(ctx, app) // the first error is more useful
+		}
+		return err
+	}
+	b, err := i.followBuild(ctx, rack, app, *result.Build)
+	if err == nil {
+		err = i.AfterBuild(ctx, rack, app, b, PromoteFlags{Wait: true})
+	}
+	if len(project.Env) > 0 {
+		i.Say("To see %s: slipway env -a %s", strings.Join(slices.Sorted(maps.Keys(project.Env)), ", "), app)
+	}
+	return err
+}
+
+// ReadTemplate returns the manifest of a new app from a template. It reads nothing of this machine.
+func ReadTemplate(
+	ctx context.Context, t api.Template, app api.AppName, o templates.Options,
+) (project *templates.Project, m source.ManifestFile, err error) {
+	if project, err = templates.Convert(t, o); err != nil {
+		return nil, m, err
+	}
+	dir, err := os.MkdirTemp("", "slipway-template-")
+	if err != nil {
+		return nil, m, err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.WriteFile(filepath.Join(dir, compose.FileNames()[0]), []byte(project.Compose), 0o600); err != nil {
+		return nil, m, err
+	}
+	read, err := compose.Read(ctx, compose.Options{Dir: dir, App: string(app), Env: project.Env, Upload: true})
+	if err == nil {
+		m = source.ManifestFile{Name: read.File, Text: read.Manifest, Compose: read}
+		err = m.Check()
+	}
+	if err != nil {
+		return nil, m, api.Errorf(api.CodeInvalid, "template %s cannot be installed: %s", t.Name, templates.Explain(err))
+	}
+	return project, m, nil
+}

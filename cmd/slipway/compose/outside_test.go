@@ -1,0 +1,48 @@
+package compose
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAnUnclearSiteIsNotGuessed(t *testing.T) {
+	const text = `services:
+  logs: {image: logs, ports: ["127.0.0.1:5140:5140", "127.0.0.1:9001:9001"]}
+  node: {image: node, ports: ["127.0.0.1:8999:8999"]}`
+	contains(t, failure(t, Options{Dir: project(t, text)}), "8999 of node", "app_protocol: http")
+}
+
+func TestOnlyANewAppIsClosedToOthers(t *testing.T) {
+	const text = "services: {web: {image: web, ports: [80]}, queue: {image: queue}}\n"
+	dir := project(t, text)
+	first := deploy(t, Options{Dir: dir})
+	if !first.service(t, "queue").Spec.Closed || first.service(t, "web").Spec.Closed {
+		t.Errorf("only queue must be closed:\n%s", first.Manifest)
+	}
+	const older = "services: {web: {image: web, port: 80}, queue: {image: queue}}\nx-compose: {}\n"
+	running := deploy(t, Options{Dir: dir, Previous: older})
+	lacks(t, running.Manifest, "allow")
+	contains(t, strings.Join(running.Warnings, "\n"), "other apps can call queue", "{open: false}")
+
+	put(t, dir, "compose.yaml", text+"x-slipway: {open: false}\n")
+	contains(t, deploy(t, running.next(dir)).Manifest, "allow: []")
+}
+
+func TestAnAddressOnLocalhostIsAWarning(t *testing.T) {
+	for value, warned := range map[string]bool{"http://localhost:3000": true, "http://localhost:9": false, "$SERVICE_URL": false} {
+		d := deploy(t, Options{Dir: project(t, "services: {web: {image: a, ports: [3000], environment: [BASE_URL="+value+"]}}")})
+		if strings.Contains(strings.Join(d.Warnings, "\n"), "BASE_URL. Write ${SERVICE_URL}") != warned {
+			t.Errorf("%s: %q", value, d.Warnings)
+		}
+	}
+}
+
+func TestAPortThatDoesNotSpeakHTTPStaysPublished(t *testing.T) {
+	dir := project(t, `services: {relay: {image: a, ports: ["22117:21117"]}}`)
+	told := deploy(t, Options{Dir: dir, NotHTTP: map[string]int{"relay": 21117}})
+	for _, d := range []deployed{told, deploy(t, told.next(dir))} {
+		if s := d.service(t, "relay").Spec; s.Routed() || len(s.Balancers) != 1 {
+			t.Errorf("the port is not published:\n%s", d.Manifest)
+		}
+	}
+}
