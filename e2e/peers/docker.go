@@ -3,6 +3,7 @@ package peers
 import (
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -14,22 +15,40 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
-// Docker is a dockerd. It publishes ports with its proxy, and leaves the firewall alone.
+// Docker is a dockerd. It publishes ports with its proxy.
 type Docker struct {
 	*Machine
 	socket string
 }
 
-// StartDocker starts dockerd, and waits until it answers.
+// StartDocker starts dockerd without its firewall, and waits until it answers.
 func (m *Machine) StartDocker() *Docker {
+	m.t.Helper()
+	return m.startDocker(false)
+}
+
+// StartWholeDocker is StartDocker with the firewall, which the resolver and the networks of Compose need.
+func (m *Machine) StartWholeDocker() *Docker {
+	m.t.Helper()
+	wrapper := m.write("iptables", fmt.Sprintf("#!/bin/sh\nlibs=%s/usr/lib/$(uname -m)-linux-gnu\n"+
+		"LD_LIBRARY_PATH=$libs XTABLES_LIBDIR=$libs/xtables exec iptables-legacy \"$@\"\n", dockerDir(m.t)))
+	if err := os.Chmod(wrapper, 0o700); err != nil {
+		m.t.Fatal(err)
+	}
+	m.env[0] += ":" + m.Dir() // PATH
+	return m.startDocker(true)
+}
+
+func (m *Machine) startDocker(firewall bool) *Docker {
 	m.t.Helper()
 	d := &Docker{m, "unix://" + m.Dir() + "/docker.sock"}
 	m.daemon(dockerDir(m.t)+"/usr/sbin/dockerd", "--config-file", m.write("docker.json", fmt.Sprintf(
-		`{"hosts": [%q], "data-root": %q, "deprecated-key-path": %q, "iptables": false, "ip-masq": false,
+		`{"hosts": [%q], "data-root": %q, "deprecated-key-path": %q, "iptables": %t, "ip-masq": false,
 		"init-path": "/usr/bin/tini-static"}`,
-		d.socket, m.Dir()+"/docker", m.Dir()+"/docker.key")))
+		d.socket, m.Dir()+"/docker", m.Dir()+"/docker.key", firewall)))
 	await.For(m.t, "an answer of dockerd", time.Minute, func() (string, bool) {
 		out, err := d.Run("version")
 		return out, err == nil
@@ -50,6 +69,13 @@ func (d *Docker) Must(args ...string) string {
 		d.t.Fatalf("docker %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return strings.TrimSpace(out)
+}
+
+// Compose runs Docker Compose for the project in a directory, and returns what it prints.
+func (d *Docker) Compose(dir string, args ...string) (string, error) {
+	program := need.Conda(d.t, "docker-compose=2.40.1") + "/bin/docker-compose"
+	args = append([]string{"DOCKER_HOST=" + d.socket, program, "--progress", "quiet", "--project-directory", dir}, args...)
+	return d.run("env", args...)
 }
 
 // Version returns the version of dockerd, without the suffix of the distribution.

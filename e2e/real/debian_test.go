@@ -1,7 +1,12 @@
 package real
 
 import (
+	"archive/tar"
+	"bytes"
 	"compress/gzip"
+	"crypto/tls"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/crane"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -117,4 +123,43 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// registry returns the address of the rack's registry, and how to use it.
+func registry(r *rig.Test) (addr string, options []crane.Option) {
+	at, err := r.Registry()
+	must(r.T, err)
+	return at.Addr, []crane.Option{crane.WithAuth(&authn.Basic{Username: at.User, Password: at.Password}),
+		crane.WithTransport(&http.Transport{TLSClientConfig: &tls.Config{RootCAs: at.CA, ServerName: at.ServerName}})}
+}
+
+// retag publishes an image of the rack under a name. With files, it gets them in one more layer.
+func retag(r *rig.Test, from, to string, files ...map[string][]byte) {
+	r.T.Helper()
+	addr, options := registry(r)
+	image, err := crane.Pull(addr+"/"+from, options...)
+	must(r.T, err)
+	for _, some := range files {
+		image, err = mutate.AppendLayers(image, layerOf(r.T, some))
+		must(r.T, err)
+	}
+	must(r.T, crane.Push(image, addr+"/library/"+to, options...))
+}
+
+// layerOf returns a layer with files that everybody can read and run.
+func layerOf(t *testing.T, files map[string][]byte) v1.Layer {
+	t.Helper()
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for name, content := range files {
+		must(t, w.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(content))}))
+		_, err := w.Write(content)
+		must(t, err)
+	}
+	must(t, w.Close())
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(archive.Bytes())), nil
+	})
+	must(t, err)
+	return layer
 }

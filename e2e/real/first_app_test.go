@@ -1,19 +1,14 @@
 package real
 
 import (
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/crane"
 
 	"slipway/e2e/browser"
 	"slipway/e2e/need"
@@ -42,8 +37,8 @@ func TestFromARepositoryToAURL(t *testing.T) {
 	f := startForge(t, rig.Config{Place: rig.OnLoopback, Servers: 1, Nodes: 1})
 	f.Must("console", "unpublish")
 	f.BaseImages("postgres", "redis")
-	f.retag("postgres:15", "postgres:17")
-	f.retag("redis:7", "redis:7.2")
+	retag(f.Test, "library/postgres:15", "postgres:17")
+	retag(f.Test, "library/redis:7", "redis:7.2")
 	n := newcomer{clone: f.newRepository("guests")}
 	must(t, os.Remove(filepath.Join(n.dir, "slipway.yml")))
 	n.change("Open the house", "open")
@@ -60,15 +55,6 @@ func TestFromARepositoryToAURL(t *testing.T) {
 	n.addsOtherApps()
 	n.invites()
 	n.stopsAndRenames()
-}
-
-// retag gives an image of the rack a second name.
-func (f *forge) retag(from, to string) {
-	at, err := f.Registry()
-	must(f.T, err)
-	must(f.T, crane.Copy(at.Addr+"/library/"+from, at.Addr+"/library/"+to,
-		crane.WithAuth(&authn.Basic{Username: at.User, Password: at.Password}),
-		crane.WithTransport(&http.Transport{TLSClientConfig: &tls.Config{RootCAs: at.CA, ServerName: at.ServerName}})))
 }
 
 // change pushes a commit with which the page of the app has a text.

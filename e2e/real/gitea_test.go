@@ -3,10 +3,12 @@ package real
 import (
 	"bufio"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 
 	"slipway/e2e/need"
 	"slipway/e2e/ports"
+	"slipway/e2e/rig"
 )
 
 // giteaProgram returns a version of Gitea.
@@ -22,16 +25,68 @@ func giteaProgram(t *testing.T, version string) string {
 	return need.Conda(t, "gitea="+version) + "/bin/gitea"
 }
 
+// pushGitea gives a tag of gitea/gitea a version.
+func pushGitea(r *rig.Test, tag, version string) {
+	pushImage(r, "gitea/gitea:"+tag, v1.Config{
+		Entrypoint: []string{"entrypoint"}, Cmd: []string{"gitea", "web", "--config", "/data/gitea/conf/app.ini"},
+		Env: []string{"GITEA_WORK_DIR=/data/gitea"}, Volumes: map[string]struct{}{"/data": {}},
+	}, debianRoot(r.T, "git", "curl", "openssh-client"),
+		binLayer(r.T, "testdata/images/gitea/entrypoint", giteaProgram(r.T, version)))
+}
+
+// signUp makes the first user of a Gitea, who is then logged in.
+func signUp(forge app) {
+	forge.t.Helper()
+	forge.open("/user/sign_up").submit("retype", fields{
+		"user_name": "skipper", "email": "skipper@example.com", "password": password, "retype": password,
+	})
+}
+
+// TestGiteaWithoutVolumes: its SQLite file and an upload survive a deployment, if the user does what the rack says.
+func TestGiteaWithoutVolumes(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	forge := project{app: create(t, "forgetful", "server", "busybox")}
+	pushGitea(forge.Test, "1", "1.25.5")
+	forge.checkOut()
+	forge.typed("deploy", forge.dir)
+	signUp(forge.app)
+	forge.open("/user/settings").submit("avatar", fields{"source": "local"}, upload{"avatar", "boat.png", photo(t)})
+	avatar := forge.open("/skipper").find(`src="[^"]*(/avatars/\w+)`)
+	picture := forge.open(avatar).text
+	forge.Await("the trouble", 2*time.Minute, func() (string, bool) {
+		said, code := forge.Slipway("status", "-a", forge.name)
+		return said, code != 0 && strings.Contains(said, "gitea.db") && strings.Contains(said, "avatars")
+	})
+
+	forge.write(".env", "ROUND=2")
+	receipt := forge.typed("deploy", forge.dir, "--update-env")
+	t.Log(receipt)
+	advice := regexp.MustCompile(`(?s)(volumes: \[.*?\]).*slipway (volumes restore server \w+)`).FindStringSubmatch(receipt)
+	if lost, err := forge.another().try("/skipper"); advice == nil || err != nil || lost.status != http.StatusNotFound {
+		t.Fatalf("the receipt must advise, and the user be gone: %v, %s", err, lost)
+	}
+	forge.write("compose.override.yaml", "services: {server: {"+advice[1]+"}}")
+	forge.typed("deploy", forge.dir)
+	t.Log(forge.Must(append(strings.Fields(advice[2]), "-a", forge.name, "--yes")...))
+
+	forge.write(".env", "ROUND=3")
+	forge.typed("deploy", forge.dir, "--update-env")
+	forge.another().open("/skipper").shows(avatar)
+	forge.another().open(avatar).shows(picture)
+	said, _ := forge.Slipway("status", "-a", forge.name)
+	t.Log(said)
+	if strings.Contains(said, strings.Fields(advice[2])[3]) {
+		t.Error("the status still names the process whose files were moved")
+	}
+}
+
 func TestGiteaByCompose(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	forge := project{app: create(t, "gitea", "server", "postgres")}
 	for _, version := range []string{"1.25.4", "1.25.5"} {
-		pushImage(forge.Test, "gitea/gitea:"+version, v1.Config{
-			Entrypoint: []string{"entrypoint"}, Cmd: []string{"gitea", "web", "--config", "/data/gitea/conf/app.ini"},
-			Env: []string{"GITEA_WORK_DIR=/data/gitea"}, Volumes: map[string]struct{}{"/data": {}},
-		}, debianRoot(t, "git", "curl", "openssh-client"),
-			binLayer(t, "testdata/images/gitea/entrypoint", giteaProgram(t, version)))
+		pushGitea(forge.Test, version, version)
 	}
 	ssh := ports.Addr(t)
 	_, port, _ := net.SplitHostPort(ssh) // ports has joined it
