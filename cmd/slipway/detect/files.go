@@ -203,17 +203,6 @@ func inProduction(name string) bool {
 		`\.config\.\w+$|(?:^|/)(?:gulpfile|gruntfile|setup|fabfile|launchsettings|setupproxy|healthcheck)\.|\.\w*tests?/|compose|^[^/]*\.ya?ml$`, name)
 }
 
-// settingsFiles returns the files with settings that are not code.
-func (l *detector) settingsFiles() (names []string) {
-	for name := range l.sources(".json", ".toml", ".yaml", ".yml", ".properties", ".ini") {
-		if matches(`(?i)(?:^|/)(?:appsettings|application|config|settings|default)(?:[.-]prod\w*)?\.\w+$|`+
-			`^conf\w*/(?:prod\w*|base|app)\.\w+$`, name) && !matches(aside+`|^supabase/`, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // inSource returns the first source of the running app that matches a pattern, or "".
 func (l *detector) inSource(pattern string) string {
 	for name, text := range l.sources(programEndings...) {

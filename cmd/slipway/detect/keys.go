@@ -1,10 +1,5 @@
 package detect
 
-import (
-	"slices"
-	"strings"
-)
-
 // Java and .NET read their settings from files, and let a variable win over each key.
 
 // flatten adds the texts below a setting to a map, by their paths.
@@ -42,10 +37,3 @@ func (l *detector) fillKeys(settings map[string]string, variable func(key string
 
 // signingLength is enough for HS512, also if the app takes the secret for Base64.
 const signingLength = 128
-
-// overrides reports whether the manifest has a variable for a key, of which only the end may be known.
-func (l *detector) overrides(key string) bool {
-	return slices.ContainsFunc(sorted(l.env), func(name string) bool {
-		return strings.HasSuffix("_"+strings.ToUpper(name), "_"+propertyVariable(key))
-	})
-}

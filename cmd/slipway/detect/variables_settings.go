@@ -42,8 +42,6 @@ func (l *detector) reads(name string) bool { return l.uses[name] != nil }
 var (
 	scriptEndings  = []string{".js", ".mjs", ".cjs", ".jsx", ".ts", ".mts", ".tsx", ".vue", ".svelte", ".astro", ".prisma"}
 	programEndings = slices.Concat(scriptEndings, strings.Fields(".py .rb .go .rs .ex .exs .php .java .kt .cs .fs"))
-	pageEndings    = strings.Fields(".html .ejs .hbs .pug")
-	codeEndings    = slices.Concat(programEndings, []string{".properties", ".yml", ".yaml"})
 )
 
 // variableReads match where programs read a variable. The group is its name.

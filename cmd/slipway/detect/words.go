@@ -2,7 +2,6 @@ package detect
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -57,14 +56,6 @@ func when(holds bool, text string) string {
 		return text
 	}
 	return ""
-}
-
-// some returns the first of some things that are said of files, and the number of the others.
-func some(files []string) string {
-	if len(files) > 3 {
-		return fmt.Sprintf("%s, and %d more files", strings.Join(files[:3], ", "), len(files)-3)
-	}
-	return strings.Join(files, ", ")
 }
 
 // list returns words as the list of a CMD.
