@@ -65,7 +65,8 @@ func Read(catalogue string, format api.TemplateFormat, dir fs.FS) (all []api.Tem
 
 // line returns a text as one line of at most so many letters.
 func line(text string, most int) string {
-	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool { return !unicode.IsPrint(r) || r == ' ' })
+	isGap := func(r rune) bool { return !unicode.IsPrint(r) || r == ' ' }
+	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), isGap)
 	letters := []rune(strings.Join(words, " "))
 	return string(letters[:min(len(letters), most)])
 }

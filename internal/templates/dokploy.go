@@ -32,8 +32,8 @@ type settings struct {
 	}
 }
 
-// blueprint fills the values of a template as Dokploy does, with stand-ins for host names. Then it puts variables in the
-// place of these and of the secrets.
+// blueprint fills the values of a template as Dokploy does, with stand-ins for host names. Then it puts variables in
+// the place of these and of the secrets.
 type blueprint struct {
 	*project
 	settings

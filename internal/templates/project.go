@@ -93,6 +93,19 @@ func convert(t api.Template, o Options) (p *project, err error) {
 	return p, p.finish(o)
 }
 
+// CheckVariables refuses the variables that were made from the Compose file, if one asks for a secret that the user has
+// not named. A template can put such a value together from harmless parts.
+func (p *Project) CheckVariables(made map[string]string) error {
+	for name, value := range made {
+		if isReference(value) && p.Env[name] != value {
+			return api.Errorf(api.CodeInvalid, "its variable %.60s asks for a secret of the rack", name)
+		}
+	}
+	return nil
+}
+
+func isReference(value string) bool { return api.IsShared(value) || managed.IsReference(value) }
+
 // services iterates over the services, each of which is a mapping.
 func (p *project) services() iter.Seq2[string, *node] { return p.root.get("services").entries() }
 
@@ -126,7 +139,11 @@ func (p *project) tidy() error {
 		}
 		for _, item := range s.get("environment").items() {
 			key, value, has := strings.Cut(item.String(), "=")
-			env.set(strings.TrimSpace(key), map[bool]*node{true: text(value), false: {Kind: yaml.ScalarNode, Tag: "!!null"}}[has])
+			entry := &node{Kind: yaml.ScalarNode, Tag: "!!null"}
+			if has {
+				entry = text(value)
+			}
+			env.set(strings.TrimSpace(key), entry)
 		}
 		s.set("environment", env)
 	}
@@ -165,7 +182,7 @@ func (p *project) warn(format string, args ...any) {
 // finish does what both formats need, and writes the file.
 func (p *project) finish(o Options) error {
 	for name, value := range p.Env {
-		if _, own := o.Set[name]; !own && (api.IsShared(value) || managed.IsReference(value)) {
+		if _, own := o.Set[name]; !own && isReference(value) {
 			return fmt.Errorf("its variable %.60s asks for a secret of the rack", name)
 		}
 	}
@@ -257,7 +274,8 @@ func (p *project) publish(name string, s *node) {
 		short := item.String()
 		switch {
 		case item.is(yaml.ScalarNode) && !strings.Contains(short, ":"):
-		case routed && (strings.HasSuffix(strings.TrimSuffix(short, "/tcp"), ":"+port) || item.get("target").String() == port):
+		case routed && strings.HasSuffix(strings.TrimSuffix(short, "/tcp"), ":"+port):
+		case routed && item.get("target").String() == port:
 		default:
 			s.add("ports", item)
 		}

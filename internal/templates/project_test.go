@@ -80,7 +80,7 @@ func TestATemplateGetsNothingOfTheHostOrTheRack(t *testing.T) {
 		"volumes: [/var/run/docker.sock:/s]": "the Docker socket", "volumes: ['${DIR:-/etc}:/e']": "/etc of the host",
 		"network_mode: host": "network_mode: host", "privileged: true": "privileges", "cap_add: [SYS_ADMIN]": "privileges",
 		"devices: [/dev/kvm]": "devices", "extends: {file: /etc/a, service: a}": "another file",
-		"environment: ['A=${A:-shared:STRIPE_KEY}']": "a secret of the rack",
+		"environment: ['A=${A:-@shared:STRIPE_KEY}']": "a secret of the rack",
 	} {
 		_, err := Convert(coolify("services: {a: {image: a, "+keys+"}}"), Options{})
 		if api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), want) {

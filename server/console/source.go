@@ -104,6 +104,9 @@ func (d *deploy) run() (outcome, error) {
 	if api.ReasonOf(err) == api.ReasonNoPort {
 		err = api.Errorf(api.CodeInvalid, "no file of the source tells on which port the app listens; type it under Port")
 	}
+	if err == nil && d.project != nil {
+		err = d.project.CheckVariables(src.Set)
+	}
 	if err != nil && d.project != nil {
 		err = api.Errorf(api.CodeOf(err), "the template cannot be installed: %s", templates.Explain(err))
 	}

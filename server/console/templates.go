@@ -43,7 +43,8 @@ func askNewTemplate(l *call) (*form, error) {
 		f.Warnings = project.Warnings
 	}
 	f.do = func() (outcome, error) {
-		d := deploy{call: l, form: f, name: api.AppName(l.field("name")), release: api.ReleaseInfo{ID: noRelease}, create: true}
+		name := api.AppName(l.field("name"))
+		d := deploy{call: l, form: f, name: name, release: api.ReleaseInfo{ID: noRelease}, create: true}
 		set, _, err := l.pasted("variables")
 		if err = firstError(api.CheckName("app", string(d.name)), err); err == nil {
 			d.project, err = templates.Convert(t, templates.Options{Set: set, Updates: l.field("updates") != ""})

@@ -129,7 +129,7 @@ func ReadTemplate(
 	read, err := compose.Read(ctx, compose.Options{Dir: dir, App: string(app), Env: project.Env, Upload: true})
 	if err == nil {
 		m = source.ManifestFile{Name: read.File, Text: read.Manifest, Compose: read}
-		err = m.Check()
+		err = cmp.Or(m.Check(), project.CheckVariables(read.Env))
 	}
 	if err != nil {
 		return nil, m, api.Errorf(api.CodeInvalid, "template %s cannot be installed: %s", t.Name, templates.Explain(err))
