@@ -31,7 +31,8 @@ type strayKeeper struct {
 
 // concerns reports whether a process can have strays: it is a copy that has served.
 func (k *strayKeeper) concerns(a *api.Assignment, s *api.ProcessStatus) bool {
-	return k != nil && k.dirs != nil && a.Kind == api.KindService && a.Spec.Resource == "" && !s.Healthy.IsZero() && !a.Purge
+	return k != nil && k.dirs != nil && a.Kind == api.KindService && a.Spec.Resource == "" &&
+		!s.Healthy.IsZero() && !a.Purge
 }
 
 // find returns the strays of a process. If it cannot look, these are the ones that were found before.

@@ -26,7 +26,9 @@ func (s *Server) newGit(secrets *control.Secrets) *git.Runner {
 
 // newCatalogues returns what reads the templates.
 func (s *Server) newCatalogues() *catalogues.Store {
-	store := &catalogues.Store{Dir: filepath.Join(s.cfg.Dir, "catalogues"), Version: s.cfg.Version, Fetch: s.cfg.FetchCatalogue}
+	store := &catalogues.Store{
+		Dir: filepath.Join(s.cfg.Dir, "catalogues"), Version: s.cfg.Version, Fetch: s.cfg.FetchCatalogue,
+	}
 	if store.Fetch == nil {
 		store.Fetch = githosts.FetchPublic
 	}

@@ -27,7 +27,8 @@ func (t *table) addSteady(names map[string][]netip.AddrPort) {
 // steadyFor returns the steady address in the place of the addresses of a name, if the asker has one for them.
 func (t *table) steadyFor(name string, ips []net.IP, asker netip.Addr) []net.IP {
 	for _, s := range t.steady[t.callers[asker]] {
-		if len(ips) > 0 && (name == s.name || t.aliases[name] != nil) && slices.EqualFunc(ips, t.hosts[s.name], net.IP.Equal) {
+		named := name == s.name || t.aliases[name] != nil
+		if len(ips) > 0 && named && slices.EqualFunc(ips, t.hosts[s.name], net.IP.Equal) {
 			return []net.IP{s.addr.AsSlice()}
 		}
 	}

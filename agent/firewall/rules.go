@@ -17,7 +17,7 @@ const (
 	setClosed   = "closed"   // those of closed services
 	setConfined = "confined" // those of confined apps
 	setOffline  = "offline"  // those of apps that reach nothing outside
-	setMay      = "may"      // the number of an app or a team, with a process that it may call although it is closed or confined
+	setMay      = "may"      // the number of an app or a team, with a closed or confined process that it may call
 	setNodes    = "nodes"
 	setAway     = "away"
 	setStamp    = "stamp" // changes with each write, so that an old copy of the table is noticed

@@ -168,7 +168,7 @@ func (p project) take(s step) {
 		}
 	case "sleep":
 		wait, _ := time.ParseDuration(s.rest)
-		time.Sleep(wait)
+		time.Sleep(wait) // the span in which nothing may happen
 	default:
 		await.For(p.t, fmt.Sprintf("%q from %s %s", want, s.verb, s.rest), time.Minute, func() (string, bool) {
 			got := strings.Join(strings.Fields(p.look(s)), " ")

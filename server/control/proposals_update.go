@@ -23,7 +23,8 @@ func (s *Server) proposeUpdate(ctx context.Context, v *state.View, a *api.App, r
 		return api.Proposal{}, api.Errorf(api.CodeConflict, "an update of app %s cannot be tried: %s", a.Name, why)
 	}
 	p := updates.Propose(v, a, req.ids.Proposal(), req.actor)
-	if p.Reason = req.reason; p.Authors != nil {
+	p.Reason = req.reason
+	if p.Authors != nil {
 		p.Authors = append(p.Authors, s.otherNames(ctx, v)...)
 	}
 	return s.store(ctx, req, "proposal", p)

@@ -52,7 +52,8 @@ func (s *Server) visitTrial(ctx context.Context, v *state.View, p *state.Proposa
 		path := cmp.Or(r.Updates, &api.Updates{Visit: "/"}).Visit
 		page := s.visitCopy(ctx, clone.Name, spec, s.publicURL(clone.Name)(spec)+path)
 		if origin, ok := v.Spec(p.Basis.Target, spec.Name); ok {
-			if other := s.visitCopy(ctx, clone.Name, spec, s.publicURL(p.App)(origin)+path); len(other.Faults) <= len(page.Faults) {
+			other := s.visitCopy(ctx, clone.Name, spec, s.publicURL(p.App)(origin)+path)
+			if len(other.Faults) <= len(page.Faults) {
 				page = other
 			}
 		}
@@ -65,7 +66,9 @@ func (s *Server) visitTrial(ctx context.Context, v *state.View, p *state.Proposa
 }
 
 // visitUntil visits a page until it is as good as it was before, a few times at most.
-func (s *Server) visitUntil(ctx context.Context, app api.AppName, spec *api.ServiceSpec, before api.TrialPage) api.TrialPage {
+func (s *Server) visitUntil(
+	ctx context.Context, app api.AppName, spec *api.ServiceSpec, before api.TrialPage,
+) api.TrialPage {
 	for try := 1; ; try++ {
 		page := s.visitCopy(ctx, app, spec, before.URL)
 		if len(page.Faults) <= len(before.Faults) || try == visitTries || !term.Sleep(ctx, visitAgain) {

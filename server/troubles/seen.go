@@ -66,7 +66,9 @@ func (s *search) noticed(k api.ServiceKey) (copies []*api.Process) {
 			copies = append(copies, p)
 		}
 	}
-	slices.SortFunc(copies, func(a, b *api.Process) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(copies, func(a, b *api.Process) int {
+		return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
+	})
 	return copies
 }
 

@@ -23,7 +23,8 @@ type volumeRestore struct {
 func (s CLI) restoreVolumesCommand() *cobra.Command {
 	r := &volumeRestore{CLI: s}
 	c := s.NewCommand(shell.Command{
-		Use: "restore SERVICE|ID [BACKUP|PROCESS]", Short: "Restore the volumes of a service, or one path", Args: shell.Between(1, 2),
+		Use: "restore SERVICE|ID [BACKUP|PROCESS]", Short: "Restore the volumes of a service, or one path",
+		Args: shell.Between(1, 2),
 		Long: "Replace all volumes of a service with a backup (default: the newest). The service need not run, and its\n" +
 			"node may be lost. The rack unpacks the backup into a new generation on any node, compares it, and only\n" +
 			"then restarts the service on it. The old generation is kept for a day, see: slipway volumes\n\n" +

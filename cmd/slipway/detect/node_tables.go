@@ -91,7 +91,7 @@ func (n *node) within(p packageJSON, patterns string) string {
 	return ""
 }
 
-// linkPrisma returns the step that keeps a file of SQLite whose path is in the schema: a link there leads into a volume.
+// linkPrisma returns the step that keeps a file of SQLite whose path is in the schema, by a link into a volume.
 func (n *node) linkPrisma() string {
 	schema, _ := n.prismaSchema()
 	file := find(`url *= *"file:([\w.][\w./-]*)`, n.code(schema))

@@ -200,7 +200,8 @@ func clone(v *state.View, a *api.App, p *state.Proposal, ids *api.IDs, now time.
 	if why := needless(v, p, &cmd.Trial); why != "" {
 		return state.EndProposal{Proposal: p.Key(), Status: api.ProposalNeedless, Cause: why}
 	}
-	name := api.AppName(fmt.Sprintf("%s-%s", strings.TrimRight(fmt.Sprintf("%.30s", a.Name), "-"), strings.ToLower(string(p.ID))))
+	stem := strings.TrimRight(fmt.Sprintf("%.30s", a.Name), "-")
+	name := api.AppName(stem + "-" + strings.ToLower(string(p.ID)))
 	cmd.Summary = "update " + strings.Join(names, ", ") + " to the newest image"
 	cmd.Trial.Clone, cmd.Trial.Cloning = name, ids.Operation()
 	cmd.Clone = &state.BeginClone{Clone: cmd.Trial.Cloning, Release: a.Release, Data: true, App: api.App{
