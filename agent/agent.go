@@ -167,7 +167,7 @@ func New(cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	cfg.Node.ID, cfg.Node.ProofHash = id, machine.ProofHash(proof)
-	attributes := map[string]string{api.AttributeFormat: strconv.Itoa(api.AgentFormat)}
+	attributes := map[string]string{api.AttributeFormat: strconv.Itoa(api.NewestAgentFormat())}
 	maps.Copy(attributes, cfg.Node.Attributes)
 	cfg.Node.Attributes = attributes
 	if cfg.DiskTotal > 0 {

@@ -202,7 +202,7 @@ func (o *Options) describeMachine(ctx context.Context) (machine api.Node, err er
 	machine.ID, machine.Addr, machine.Version = o.ID, o.Addr, o.Version
 	maps.Copy(machine.Attributes, o.Attributes)
 	machine.Attributes[api.AttributePrivileged] = strconv.FormatBool(o.Privileged)
-	machine.Attributes[api.AttributeFormat] = strconv.Itoa(api.AgentFormat)
+	machine.Attributes[api.AttributeFormat] = strconv.Itoa(api.NewestAgentFormat())
 	if o.Name != "" {
 		machine.Name = o.Name
 	}

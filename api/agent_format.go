@@ -9,8 +9,11 @@ import (
 // Agents before format 12 do not report it.
 const AttributeFormat = "agent.format"
 
-// AgentFormat is the AttributeFormat of this program. It rises only with a format that changes assignments.
-const AgentFormat = 13
+// AgentFormat is the first value of AttributeFormat. A released constant cannot change; see NewestAgentFormat.
+const AgentFormat = 12
+
+// NewestAgentFormat returns the AttributeFormat of this program. It rises only with a format that changes assignments.
+func NewestAgentFormat() int { return 13 }
 
 // Needs returns the format that an agent must understand to run the service as its manifest says; 0 if each agent can.
 // An older agent would ignore what it does not know, and run a process as another user or with another command.
