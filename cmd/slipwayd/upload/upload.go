@@ -36,7 +36,7 @@ func Read(ctx context.Context, u console.Upload) (*console.Source, error) {
 		src.Notes = m.Proposal.Checks
 	}
 	if c := m.Compose; c != nil {
-		src.Set, src.Notes = c.Set, c.Warnings
+		src.Set, src.Notes = c.Set, c.Notes
 		if len(c.Kept) > 0 {
 			src.Notes = append(src.Notes, "the app keeps its own values of "+strings.Join(c.Kept, ", ")+
 				", which differ from those in the source")
