@@ -104,3 +104,19 @@ func seenWith(old *api.Seen, change func(*api.Seen)) *api.Seen {
 	}
 	return &next
 }
+
+// search looks for strays while the main process runs.
+func (f *loopState) search(ctx context.Context) {
+	switch wanted := f.local.Exit == nil && f.strays.concerns(f.want, &f.local.Status); {
+	case wanted && f.unsearch == nil:
+		searchCtx, cancel := context.WithCancel(ctx)
+		f.unsearch = cancel
+		a, status := f.want, f.local.report()
+		f.wg.Go(func() {
+			f.strays.watch(searchCtx, a, status, func(found []api.Stray) { keepNewest(f.strayUpdates, found) })
+		})
+	case !wanted && f.unsearch != nil:
+		f.unsearch()
+		f.unsearch = nil
+	}
+}

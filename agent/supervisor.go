@@ -242,22 +242,6 @@ func (f *loopState) watch(ctx context.Context) {
 	}
 }
 
-// search looks for strays while the main process runs.
-func (f *loopState) search(ctx context.Context) {
-	switch wanted := f.local.Exit == nil && f.strays.concerns(f.want, &f.local.Status); {
-	case wanted && f.unsearch == nil:
-		searchCtx, cancel := context.WithCancel(ctx)
-		f.unsearch = cancel
-		a, status := f.want, f.local.report()
-		f.wg.Go(func() {
-			f.strays.watch(searchCtx, a, status, func(found []api.Stray) { keepNewest(f.strayUpdates, found) })
-		})
-	case !wanted && f.unsearch != nil:
-		f.unsearch()
-		f.unsearch = nil
-	}
-}
-
 // setAssignment applies the newest assignment from the servers.
 func (f *loopState) setAssignment(w assignmentUpdate) {
 	f.local.Unwanted = w.assignment == nil
