@@ -107,8 +107,7 @@ func (l *detector) fillVariables() {
 		if l.pages && !l.isPublic(name) && !u.baked { // only the build can need it
 			u.open = u.bare && (matches(credential, name) || matches(`API`, name) && matches(local, u.example))
 		} else {
-			u.filled = l.fill(name, u)
-			u.open = !u.filled && !l.takeExample(name, u)
+			u.open = !l.fill(name, u) && !l.takeExample(name, u)
 		}
 		if u.open && (!strings.HasSuffix(name, "_FILE") || !l.reads(strings.TrimSuffix(name, "_FILE"))) {
 			open = append(open, name)

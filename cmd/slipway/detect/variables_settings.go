@@ -23,7 +23,6 @@ type use struct {
 	optional           bool   // a schema of the variables says that the app runs without it
 	preset             bool   // that schema has a number as its default
 	baked              bool   // the build puts its value into the program
-	filled             bool   // the rack knows its value
 }
 
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
