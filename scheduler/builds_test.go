@@ -74,3 +74,27 @@ func TestPriorityEndsAtTheQuota(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyingImagesTakesNoSlot(t *testing.T) {
+	r := schedulertest.New()
+	r.AddNode("n1", api.Amount{CPU: 4000, Memory: 8 * api.GiB})
+	r.Builds = map[api.BuildID]*api.Build{
+		"builds": {Services: []api.ServiceSpec{{Build: &api.BuildSpec{}}}}, "copies": {Services: []api.ServiceSpec{{Image: "a"}}},
+	}
+	starts := func(build api.BuildID, count, want int) {
+		t.Helper()
+		for range count {
+			name := fmt.Sprint(build, len(r.Processes))
+			r.Processes = append(r.Processes, &api.Process{ID: api.ProcessID(name), App: api.AppName(name), Service: "build",
+				Kind: api.KindBuild, Build: build, Created: r.Now})
+		}
+		plan, _ := Schedule(r, nil, r.Pending(), Input{Now: r.Now, IDs: api.NewIDs(1)})
+		r.Apply(plan)
+		if len(plan.Assign) != want {
+			t.Fatalf("of %d %s, %d start, want %d; %v", count, build, len(plan.Assign), want, plan.Pending)
+		}
+	}
+	starts("copies", 2, 2)
+	starts("builds", buildsMax+1, buildsMax)
+	starts("copies", 1, 1)
+}

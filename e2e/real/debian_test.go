@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/tls"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/crane"
@@ -144,6 +146,16 @@ func retag(r *rig.Test, from, to string, files ...map[string][]byte) {
 		must(r.T, err)
 	}
 	must(r.T, crane.Push(image, addr+"/library/"+to, options...))
+	want, err := image.Digest()
+	must(r.T, err)
+	servers, err := r.Client.Servers(r.T.Context())
+	must(r.T, err)
+	for _, s := range servers { // they copy a tag from each other after the push, and a node may ask any
+		r.Await("the tag on "+s.Name, 30*time.Second, func() (string, bool) {
+			got, err := crane.Digest(s.Registry+"/library/"+to, options...)
+			return fmt.Sprint(got, err), got == want.String()
+		})
+	}
 }
 
 // layerOf returns a layer with files that everybody can read and run.

@@ -112,4 +112,5 @@ services:
 	r.Must("apps", "wait", "bank")
 	do("move")
 	has("ann -10, bob 10")
+	r.Must("status", "-a", "bank")
 }

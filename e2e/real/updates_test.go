@@ -48,7 +48,8 @@ func deployText(r *rig.Test, app, manifest string) {
 }
 
 // TestUpdatesAreTriedOnTheData: what breaks the data is caught in a clone that reaches nobody, also if the leader is
-// lost meanwhile. What only the new image can read is proposed with a warning, and approval makes a backup.
+// lost meanwhile. A deployment ends a trial. What only the new image can read is proposed with a warning, and
+// approval makes a backup.
 func TestUpdatesAreTriedOnTheData(t *testing.T) {
 	need.Rack(t)
 	r := rig.Start(t, rig.Config{Place: rig.OnLoopback, Servers: 3, Nodes: 1})
@@ -70,8 +71,12 @@ func TestUpdatesAreTriedOnTheData(t *testing.T) {
 	notes.open("/").shows("old: mine kept")
 
 	notesVersion(r, "ALTER TABLE notes RENAME old TO new", "new")
-	p, err := r.Propose(t.Context(), "notes", api.ProposedChange{Kind: api.ProposeUpdate})
-	must(t, err)
+	propose := func() api.Proposal {
+		p, err := r.Propose(t.Context(), "notes", api.ProposedChange{Kind: api.ProposeUpdate})
+		must(t, err)
+		return p
+	}
+	p := propose()
 	reaches := func(stages ...api.TrialStage) {
 		r.Await(fmt.Sprint("the stage ", stages), 3*time.Minute, func() (string, bool) {
 			now, err := r.Proposal(t.Context(), "notes", p.ID, false)
@@ -81,6 +86,15 @@ func TestUpdatesAreTriedOnTheData(t *testing.T) {
 			return fmt.Sprintf("%v %s %+v", err, p.Cause, p.Trial), slices.Contains(stages, p.Trial.Stage)
 		})
 	}
+	reaches(api.TrialClone, api.TrialUpdate)
+	notes.typed("env", "set", "MEANWHILE=1", "--promote")
+	r.Await("the end of the overtaken proposal and its clone", time.Minute, func() (string, bool) {
+		said := r.Must("proposals", "info", string(p.ID), "-a", "notes") + r.Must("apps")
+		return said, strings.Contains(said, "stale") && !strings.Contains(r.Must("apps"), "notes-p")
+	})
+	notes.open("/").shows("old: mine kept")
+
+	p = propose()
 	reaches(api.TrialUpdate, api.TrialBack, api.TrialPassed)
 	(&forge{Test: r, follower: new(atomic.Pointer[string])}).findLeader().Kill()
 	r.Launch()
