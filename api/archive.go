@@ -2,13 +2,27 @@ package api
 
 import "time"
 
-// HistoryDefault is how many days a Postgres database can go back.
+// HistoryDefault is how many days a database can go back.
 const HistoryDefault = 7
+
+// HasArchive reports whether a type of resource can be restored to a point in time.
+func HasArchive(kind string) bool { return CanHaveStandbys(kind) || HasBinaryLog(kind) }
+
+// HasBinaryLog reports whether the archive of a type of resource has binary logs and dumps, not WAL and files.
+func HasBinaryLog(kind string) bool { return kind == "mysql" || kind == "mariadb" }
+
+// LogOf returns what a type of resource calls the log of its changes.
+func LogOf(kind string) string {
+	if HasBinaryLog(kind) {
+		return "binary log"
+	}
+	return "WAL"
+}
 
 // HistoryDays returns how many days a resource can go back; 0 if the rack keeps no archive of it.
 func (s *ServiceSpec) HistoryDays() int {
 	switch {
-	case s.Resource != "postgres" && s.Resource != "postgis", s.Backups < 0, s.History < 0:
+	case !HasArchive(s.Resource), s.Backups < 0, s.History < 0:
 		return 0
 	case s.History == 0:
 		return HistoryDefault
@@ -16,7 +30,7 @@ func (s *ServiceSpec) HistoryDays() int {
 	return s.History
 }
 
-// Archive describes the base backups and the WAL that the vault has of a Postgres database. The one in a VolumeRecord
+// Archive describes the base backups and the WAL that the vault has of a database. The one in a VolumeRecord
 // is up to a quarter of an hour old.
 type Archive struct {
 	// Windows are the times to which the database can be restored, oldest first. Between two of them is a gap. InBucket
@@ -76,7 +90,8 @@ func (w Window) String() string {
 // FormatMoment writes a time as a restore reads it.
 func FormatMoment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.999 UTC") }
 
-// BaseBackup is a copy of the files of a Postgres server. With the WAL after it, it leads to any later time.
+// BaseBackup is a copy of the files of a Postgres server, or a dump of a MySQL server. With the log after it, it leads
+// to any later time.
 type BaseBackup struct {
 	ID    BackupID  `json:"id"`
 	Ended time.Time `json:"ended"`

@@ -34,6 +34,8 @@ type Assignment struct {
 	Build     *BuildAssignment `json:"build,omitempty"`
 	// Portless means that no service of its release has a port, so that one which the process opens is news.
 	Portless bool `json:"portless,omitempty"`
+	// Connections is that of ResourceInfo, for the server of a resource. With it, the node notices when that is full.
+	Connections []string `json:"connections,omitempty"`
 	// Purge means that the app is deleted for good: the data of the service is deleted with the process.
 	Purge bool `json:"purge,omitempty"`
 	// Volumes is the directory of the generation of its volumes, or else App.Volumes.

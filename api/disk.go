@@ -47,6 +47,8 @@ type Disk struct {
 	Level      DiskLevel `json:"level"`
 	// Since is when Level last changed. Servers set it.
 	Since time.Time `json:"since,omitzero"`
+	// Stalled is since when a small write beside its databases has not ended; zero if writes end.
+	Stalled time.Time `json:"stalled,omitzero" since:"13"`
 	// Oversized lists the services of the node whose volumes take 80 % or more of what they reserve, by app and service.
 	Oversized []OversizedVolume `json:"oversized,omitempty"`
 }

@@ -16,6 +16,8 @@ const (
 	ReasonInterrupted Reason = "interrupted"
 	// ReasonNotReady means that data are in use, but their service has not become ready on them.
 	ReasonNotReady Reason = "not_ready"
+	// ReasonWentBack means that a database did not become ready on new data, and has those of before again.
+	ReasonWentBack Reason = "went_back"
 	// ReasonUnsaved means that a path was not restored, because the backup before that has failed.
 	ReasonUnsaved Reason = "unsaved"
 	// ReasonNoSuchObject is for a name that nothing has; see Error.Object.

@@ -13,6 +13,9 @@ type Recovery struct {
 	KeyCreated time.Time `json:"key_created,omitzero"`
 	// Life names the folder of the bucket that this rack writes to. A restored rack has another one than the original.
 	Life string `json:"life,omitempty"`
+	// Former is the life of the rack that this one was restored from; "" for none. A restore takes it until this one has
+	// a state.
+	Former string `json:"former,omitempty"`
 	BucketStatus
 	// Data says for each database and volume what the bucket has of it.
 	Data []Recoverable `json:"data,omitempty"`

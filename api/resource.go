@@ -55,6 +55,13 @@ type ResourceInfo struct {
 	Import  []string `json:"import,omitempty"`
 	// Connections is a command that prints the number of connections, a space, and the maximum.
 	Connections []string `json:"connections,omitempty"`
+	// Activity is a command that prints what ParseActivity reads. End is one that ends the session whose ID it reads.
+	Activity []string `json:"activity,omitempty"`
+	End      []string `json:"end,omitempty"`
+	// Losses is a command that prints what a switch to a standby would lose, one sentence in each line.
+	Losses []string `json:"losses,omitempty"`
+	// Problem says why a resource that runs does not serve its clients; "" if nothing is known.
+	Problem string `json:"problem,omitempty"`
 }
 
 // ResourceUsage is what a backing service uses, with the limits. What could not be measured is 0.

@@ -23,10 +23,29 @@ type Seen struct {
 	Web int `json:"web,omitzero" since:"13"`
 	// Strays are the data that it has written outside its volumes.
 	Strays []Stray `json:"strays,omitempty" since:"13"`
+	// Crowd is nil unless it is a database that has no connections left.
+	Crowd *Crowd `json:"crowd,omitzero" since:"13"`
+}
+
+// Crowd says who has the connections of a database that is full.
+type Crowd struct {
+	Since time.Time `json:"since,omitzero" since:"13"`
+	Used  int       `json:"used,omitzero" since:"13"`
+	Max   int       `json:"max,omitzero" since:"13"`
+	// Holders are the addresses with the most connections, the largest first.
+	Holders []Holder `json:"holders,omitempty" since:"13"`
+}
+
+// Holder is an address that has connections to a database.
+type Holder struct {
+	Addr        string `json:"addr,omitzero" since:"13"`
+	Connections int    `json:"connections,omitzero" since:"13"`
 }
 
 // IsZero reports whether nothing was noticed. s may be nil.
-func (s *Seen) IsZero() bool { return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays) == 0 }
+func (s *Seen) IsZero() bool {
+	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays) == 0 && s.Crowd == nil
+}
 
 // AllStrays returns the strays. s may be nil.
 func (s *Seen) AllStrays() []Stray {

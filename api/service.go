@@ -133,6 +133,10 @@ type ServiceSpec struct {
 	OwnLogin bool `json:"own_login,omitzero" since:"12"`
 	// Copies is how many copies a database has, with its primary; 0 means one, without standbys.
 	Copies int `json:"copies,omitzero" since:"12"`
+	// Strict means that its primary acknowledges no commit without a standby.
+	Strict bool `json:"strict,omitzero" since:"13"`
+	// PoolerOf is the service of the database whose connections it pools; "" for any other.
+	PoolerOf ServiceName `json:"pooler_of,omitzero" since:"13"`
 	// Hooks are the points of a deployment at which the service runs a command once.
 	Hooks []Hook `json:"hooks,omitempty" since:"3"`
 	// Rehearse gives each deployment of a new build a rehearsal.
@@ -142,7 +146,7 @@ type ServiceSpec struct {
 	Backups int `json:"backups,omitempty" since:"4"`
 	// BackupSchedule is when backups begin, as a schedule of cron in UTC; "" is once a night.
 	BackupSchedule string `json:"backup_schedule,omitzero" since:"12"`
-	// History is how many days a Postgres database can go back; 0 means HistoryDefault, and a negative number none.
+	// History is how many days a database can go back; 0 means HistoryDefault, and a negative number none.
 	History int `json:"history,omitzero" since:"12"`
 	// Platforms are the platforms of the release's image, in the format of Image.Platforms.
 	Platforms string `json:"platforms,omitempty" since:"4"`

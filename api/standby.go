@@ -12,7 +12,7 @@ type StandbyStatus string
 
 // The statuses of a standby.
 const (
-	// StandbyCloning copies the primary. What its directory had before is deleted.
+	// StandbyCloning copies the primary. What its directory had before is deleted when that has succeeded.
 	StandbyCloning StandbyStatus = "cloning"
 	// StandbyRewinding was the primary. It undoes what the new primary does not have.
 	StandbyRewinding StandbyStatus = "rewinding"
@@ -60,6 +60,26 @@ type Replication struct {
 	// Problem says why the primary does not take its settings; "" if it does.
 	Problem string `json:"problem,omitempty"`
 	Reason  Reason `json:"reason,omitzero" since:"13"`
+	// Sick is nil unless the primary runs and cannot serve. Relapses is how many primaries in a row were replaced for
+	// that, the last one at Relapsed.
+	Sick     *Sickness `json:"sick,omitzero" since:"13"`
+	Relapses int       `json:"relapses,omitzero" since:"13"`
+	Relapsed time.Time `json:"relapsed,omitzero" since:"13"`
+	// Strict means that the primary never acknowledges a commit alone. Refusing means that it has been without a standby
+	// for so long that writes fail instead of waiting.
+	Strict   bool `json:"strict,omitzero" since:"13"`
+	Refusing bool `json:"refusing,omitzero" since:"13"`
+}
+
+// RelapseWithin is the time within which a primary that falls sick may have the sickness of the one before.
+const RelapseWithin = 15 * time.Minute
+
+// Sickness says why a primary that runs cannot serve. It is replaced, never changed.
+type Sickness struct {
+	Since   time.Time `json:"since,omitzero" since:"13"`
+	Problem string    `json:"problem,omitzero" since:"13"`
+	// Withheld says why no standby takes over although that would lose nothing; "" if nothing is known against it.
+	Withheld string `json:"withheld,omitzero" since:"13"`
 }
 
 // Switch is the replacement of a primary by a standby. Until it ends, no primary starts.
@@ -70,6 +90,8 @@ type Switch struct {
 	To int32 `json:"to,omitempty"`
 	// Forced means that an admin accepts the loss of commits.
 	Forced bool `json:"forced,omitempty"`
+	// Sick means that the rack replaces a primary that still runs.
+	Sick bool `json:"sick,omitzero" since:"13"`
 }
 
 // Switching reports whether a standby is about to become the primary.
@@ -115,6 +137,9 @@ func CanHaveStandbys(kind string) bool { return kind == "postgres" || kind == "p
 // Reads returns the name that leads to the standbys of the resource that runs as this service.
 func (n ServiceName) Reads() ServiceName { return n + "-read" }
 
+// Pooler returns the name of the service that pools the connections to the resource that runs as this service.
+func (n ServiceName) Pooler() ServiceName { return n + "-pool" }
+
 // Zone returns the part of the rack that a node may fail with: its label zone, or else its zone at EC2; "" for none.
 func (n *Node) Zone() string { return cmp.Or(n.Labels["zone"], n.Attributes["ec2.zone"]) }
 
@@ -126,6 +151,21 @@ type CopiesInfo struct {
 	// Safe means that a failover would lose no acknowledged commit, and could begin now. Otherwise Why says why not.
 	Safe bool   `json:"safe"`
 	Why  string `json:"why,omitempty"`
+	// Headless means that no primary runs.
+	Headless bool `json:"headless,omitempty"`
+}
+
+// InStep returns how many copies run and have the last commits, with the primary.
+func (c *CopiesInfo) InStep() (n int) {
+	if !c.Headless {
+		n++
+	}
+	for _, s := range c.Standbys {
+		if s.Status == StandbySync && s.Problem == "" {
+			n++
+		}
+	}
+	return n
 }
 
 // StandbyInfo describes a standby.

@@ -8,8 +8,9 @@ type TroubleKind string
 // The kinds of trouble.
 const (
 	TroubleService     TroubleKind = "service"
-	TroubleDatabase    TroubleKind = "database" // a resource that the rack runs
-	TroubleStandby     TroubleKind = "standby"  // its object is the resource
+	TroubleDatabase    TroubleKind = "database"    // a resource that the rack runs
+	TroubleStandby     TroubleKind = "standby"     // its object is the resource
+	TroubleConnections TroubleKind = "connections" // its object is the resource
 	TroubleNode        TroubleKind = "node"
 	TroubleServer      TroubleKind = "server"
 	TroubleBucket      TroubleKind = "bucket" // its object says which aspect
@@ -41,7 +42,7 @@ func TroubleKinds() []TroubleKind {
 		TroubleService, TroubleDatabase, TroubleStandby, TroubleNode, TroubleServer, TroubleBucket, TroubleDisk,
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
 		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
-		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort,
+		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort, TroubleConnections,
 	}
 }
 

@@ -33,7 +33,7 @@ type VolumeRecord struct {
 	Replication *Replication `json:"replication,omitempty"`
 	// Restore is the last restore; nil for none.
 	Restore *Restore `json:"restore,omitempty"`
-	// Archive is what the vault has of a Postgres database; nil for nothing.
+	// Archive is what the vault has of a database; nil for nothing.
 	Archive *Archive `json:"archive,omitempty"`
 	// Move is the last move; nil for none.
 	Move *VolumeMove `json:"move,omitempty" since:"12"`

@@ -1,0 +1,50 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+
+	"slipway/api"
+)
+
+// Activity returns what the process of a resource does now. To ask a standby, put its process into r. The caller must
+// be allowed to run commands there.
+func (c *Client) Activity(ctx context.Context, app api.AppName, r api.ResourceInfo) (api.Activity, error) {
+	var said bytes.Buffer
+	if err := c.converse(ctx, app, r, "list of sessions", r.Activity, Streams{Out: &said}); err != nil {
+		return api.Activity{}, err
+	}
+	a, names := api.ParseActivity(said.String()), map[string]string{"127.0.0.1": "local", "localhost": "local"}
+	for _, user := range append([]api.AppName{app}, r.Apps...) {
+		processes, err := c.Processes(ctx, ProcessFilter{App: user})
+		if err != nil {
+			return a, err
+		}
+		for _, p := range processes {
+			names[p.Addr] = strings.TrimPrefix(fmt.Sprintf("%s/%s %s", p.App, p.Service, p.ID), string(app)+"/")
+		}
+	}
+	for i, s := range a.Sessions {
+		if name, known := names[s.Addr]; known && s.Addr != "" {
+			a.Sessions[i].Client = name
+		}
+	}
+	return a, nil
+}
+
+// EndSession ends a session of Activity. The database rolls its transaction back.
+func (c *Client) EndSession(ctx context.Context, app api.AppName, r api.ResourceInfo, id uint64) error {
+	return c.converse(ctx, app, r, "end of a session", r.End, Streams{In: strings.NewReader(fmt.Sprintln(id))})
+}
+
+// SwitchLosses returns what a database would lose if a standby took over now, one sentence each.
+func (c *Client) SwitchLosses(ctx context.Context, app api.AppName, r api.ResourceInfo) ([]string, error) {
+	if r.Process == "" || len(r.Losses) == 0 {
+		return nil, nil
+	}
+	var said bytes.Buffer
+	err := c.converse(ctx, app, r, "list of losses", r.Losses, Streams{Out: &said})
+	return strings.FieldsFunc(said.String(), func(r rune) bool { return r == '\n' }), err
+}
