@@ -14,12 +14,13 @@ const (
 	formatAlerts      = 12 // the leader asks the alerts of apps
 	formatPlaces      = 13 // the rack runs buckets, mailboxes, MongoDB and the types of AWS
 	formatDocker      = 13 // services run as under Docker, volumes start with files, and the rack tries updates
+	formatSickness    = 13 // databases are strict, have poolers, and an app that is no superuser
 	formatValues      = 12 // generate, variables that the rack fills, configs of the source, and logins of resources
 )
 
 // unsupported is what the format of a rack does not support yet.
 type unsupported struct {
-	alerts, autoscaling, docker, files, balancers, order, places, sleep, standbys, values, watch bool
+	alerts, autoscaling, docker, files, balancers, order, places, sickness, sleep, standbys, values, watch bool
 }
 
 // unsupported combines Format with the deprecated options.
@@ -33,6 +34,7 @@ func (o Options) unsupported() unsupported {
 		balancers:   before(formatBalancers) || o.Inward,
 		order:       before(formatOrder),
 		places:      before(formatPlaces),
+		sickness:    before(formatSickness),
 		sleep:       before(formatSleep) || o.Awake,
 		standbys:    before(formatStandbys),
 		values:      before(formatValues),

@@ -127,6 +127,7 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 	l.fileSystems(m)
 	l.sharedVolumes(m, root.Get("volumes"))
 	l.order(m)
+	l.poolers(m)
 	l.baseImages(m)
 	l.names(m)
 	l.callers(m)

@@ -127,7 +127,7 @@ func (m *Manifest) all() iter.Seq[*Service] {
 			}
 		}
 		for _, r := range m.Resources {
-			if r.Service != nil && !yield(r.Service) {
+			if r.Service != nil && !yield(r.Service) || r.pooler != nil && !yield(r.pooler) {
 				return
 			}
 		}

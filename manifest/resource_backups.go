@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"slipway/api"
 	"slipway/manifest/cron"
 	"slipway/manifest/internal/tree"
 )
@@ -40,8 +41,8 @@ func (l *loader) history(r *Resource) int {
 	}
 	n, err := strconv.Atoi(text)
 	switch {
-	case !hasHistory(r.Kind()):
-		l.Problem(at, "resource %s: only postgres and postgis can be restored to a point in time", called).
+	case !api.HasArchive(r.Kind()):
+		l.Problem(at, "resource %s: a %s cannot be restored to a point in time", called, r.Kind()).
 			Hint("remove the option history")
 	case err != nil || n < 0 || n > historyMost:
 		l.Problem(at, "resource %s: history must be how many days it can go back, from 0 to %d", called, historyMost)
@@ -52,8 +53,6 @@ func (l *loader) history(r *Resource) int {
 	}
 	return n
 }
-
-func hasHistory(kind string) bool { return kind == "postgres" || kind == "postgis" }
 
 // backupSchedule returns when the backups of a resource begin; "" if the manifest does not say.
 func (l *loader) backupSchedule(r *Resource) string {

@@ -13,10 +13,11 @@ func TestHistoryAndSchedule(t *testing.T) {
 		`postgres, options: {history: 0}`:  `0 days`,
 		`postgres, options: {backups: 0}`:  `0 days`,
 		`postgres, options: {history: 7d}`: "history must be how many days",
-		`mysql, options: {history: 3}`:     "only postgres and postgis",
+		`mysql, options: {history: 3}`:     "3 days",
+		`redis, options: {history: 3}`:     "a redis cannot be restored to a point in time",
 
 		`postgres, options: {history: 3, backups: 0}`:  "turns its history off too",
-		`mysql, options: {schedule: "30 */6 * * *"}`:   `0 days, "30 */6 * * *"`,
+		`mysql, options: {schedule: "30 */6 * * *"}`:   `7 days, "30 */6 * * *"`,
 		`postgres, options: {schedule: nightly}`:       "cannot be read",
 		`postgres, options: {schedule: "*/5 * * * *"}`: "at most once an hour",
 		`postgres, options: {schedule: "0 0 30 2 *"}`:  "the schedule of its backups",

@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -122,8 +123,12 @@ func (l *loader) emptyPassword(n *tree.Node) {
 // logins returns the logins that the manifest gives to resources.
 func (m *Manifest) logins() (all map[api.ServiceName]api.DatabaseLogin) {
 	for _, r := range m.Resources {
-		if len(r.login) > 0 {
-			all = values.With(all, r.Name.Service(), r.login)
+		login := r.login
+		if r.Service != nil && r.Service.Env[appUser] != "" {
+			login = values.With(maps.Clone(login), "value of superuser", "false")
+		}
+		if len(login) > 0 {
+			all = values.With(all, r.Name.Service(), login)
 		}
 	}
 	return all

@@ -30,7 +30,7 @@ func (l *loader) checkServerKeys(r *Resource) {
 // loginVariable matches the variables of images that the login fills, and placeVariable those that would move a server
 // or its data.
 var (
-	loginVariable = pattern.New(`^(POSTGRES_(USER|PASSWORD|DB)|REDISCLI_AUTH|(MYSQL|MARIADB)_(USER|DATABASE|` +
+	loginVariable = pattern.New(`^(POSTGRES_(USER|APP_USER|PASSWORD|DB)|REDISCLI_AUTH|(MYSQL|MARIADB)_(USER|DATABASE|` +
 		`(ROOT_)?PASSWORD(_HASH)?|RANDOM_ROOT_PASSWORD|ONETIME_PASSWORD|ALLOW_EMPTY_(ROOT_)?PASSWORD))(_FILE)?$`)
 	placeVariable = pattern.New(`^(PGDATA|PGPORT|PGHOST|POSTGRES_INITDB_WALDIR|MYSQL_TCP_PORT|RESOURCE_HOST)$`)
 )

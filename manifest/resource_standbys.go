@@ -54,6 +54,66 @@ func (l *loader) copies(r *Resource) (n int) {
 	return 0
 }
 
+// flag reads an option of Postgres that is true or false, and came with formatSickness. To ignore one would make a
+// database less safe than its manifest says.
+func (l *loader) flag(r *Resource, name string, otherwise bool) bool {
+	text, at, called := r.Options[name], r.node.Get("options", name), tree.Short(string(r.Name))
+	if text == "" || !api.CanHaveStandbys(r.Kind()) {
+		return otherwise
+	}
+	switch value, ok := values.ParseFlag(text); {
+	case !ok:
+		l.Problem(at, "resource %s: %s must be true or false", called, name)
+	case value != otherwise && l.lacks.sickness:
+		l.Problem(at, "resource %s: this rack does not know the option %s yet", called, name).
+			Hint("finish its upgrade: slipway rack upgrade --finish")
+	default:
+		return value
+	}
+	return otherwise
+}
+
+// strict reports whether a database with so many copies acknowledges no commit without a standby.
+func (l *loader) strict(r *Resource, copies int) bool {
+	strict, at, called := l.flag(r, "strict", false), r.node.Get("options", "strict"), tree.Short(string(r.Name))
+	switch {
+	case strict && copies < 2:
+		l.Problem(at, "resource %s is strict without a standby, so it would refuse every write", called).
+			Hint("add durable: true")
+	case strict && copies == 2:
+		l.Warn(at, "resource %s is strict with one standby: it refuses writes while either copy is away", called).Lost = true
+	}
+	return strict
+}
+
+// checkDurable warns of the settings with which a database that has standbys loses acknowledged commits.
+func (l *loader) checkDurable(r *Resource) {
+	if r.Service.Spec.Copies < 2 {
+		return
+	}
+	for _, s := range []struct{ name, unsafe, loses string }{
+		{"synchronous_commit", "local", "its commits wait for no standby, so a failover loses the last ones"},
+		{"fsync", "off", "a loss of power can corrupt each copy"},
+		{"full_page_writes", "off", "a loss of power can corrupt each copy, and none can be rewound"},
+	} {
+		value := strings.ToLower(r.setting(s.name))
+		if slices.Contains([]string{"off", "false", "no", "0", s.unsafe}, value) {
+			l.Warn(r.node, "resource %s is not durable with %s=%s: %s", tree.Short(string(r.Name)), s.name, value, s.loses).
+				Lost = true
+		}
+	}
+}
+
+// setting returns the last value that the command of a resource gives a setting; "" for none.
+func (r *Resource) setting(name string) (value string) {
+	for i := range r.Service.Command {
+		if found, text := resourceTemplates[r.Kind()].settingIn(r.Service.Command[i:]); found == name {
+			value = text
+		}
+	}
+	return value
+}
+
 // ReadURL returns the URL that leads to the standbys of a resource; "" if it has none. It is secret.
 func (r *Resource) ReadURL() string {
 	if r.Service == nil || r.Service.Spec.Copies < 2 {

@@ -43,3 +43,61 @@ func TestCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestOptionsOfPostgres(t *testing.T) {
+	for _, c := range []struct {
+		options string
+		format  uint32
+		// says is a part of its problems, or else of its warnings.
+		refused bool
+		says    string
+	}{
+		{"durable: true, strict: true, superuser: false, pooler: session", 0, false, ""},
+		{"strict: false, superuser: true, pooler: false", 12, false, ""},
+		{"strict: true", 0, true, "add durable: true"},
+		{"copies: 2, strict: true", 0, false, "refuses writes while either copy is away"},
+		{"durable: true, strict: true", 12, true, "slipway rack upgrade --finish"},
+		{"superuser: never", 0, true, "true or false"},
+		{"pooler: statement", 0, true, "transaction or session"},
+		{"pooler: true", 12, true, "slipway rack upgrade --finish"},
+		{"durable: true, settings: synchronous_commit=off fsync=off", 0, false, "not durable with synchronous_commit=off"},
+		{"durable: true, settings: fsync=OFF", 0, false, "not durable with fsync=off"},
+		{"durable: true, settings: fsync=off fsync=on synchronous_commit=remote_apply", 0, false, ""},
+		{"settings: fsync=off", 0, false, ""},
+	} {
+		m, err := Load("resources: {db: {type: postgres, options: {"+c.options+"}}}\nservices: {web: {image: a, resources: [db]}}",
+			Options{Format: c.format})
+		said := fmt.Sprint(err)
+		if err == nil {
+			said = fmt.Sprint(m.Warnings)
+		}
+		if (err != nil) != c.refused || !strings.Contains(said, c.says) || c.says == "" && strings.Contains(said, "resource db") {
+			t.Errorf("%s: %s", c.options, said)
+		}
+	}
+}
+
+func TestOnlyWhoAsksGoesThroughThePooler(t *testing.T) {
+	m, err := Load(`resources: {db: {type: postgres, options: {pooler: true}}, db-2: {type: postgres}}
+services:
+  web: {image: a, resources: [db, db-2], environment: ["DSN=host=${DB_HOST} port=5432", "DIRECT_URL=${DB_URL}"]}
+  other: {image: a}`, Options{Passwords: map[api.ResourceName]string{"db": "secret"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	web, specs := m.Services[0], m.Specs()
+	if len(specs) != 5 || specs[3].PoolerOf != "resource-db" || len(web.Spec.DependsOn) != 1 ||
+		len(m.Services[1].Spec.DependsOn) != 0 || web.Env["DB_HOST"] != "resource-db" {
+		t.Fatalf("the services are %+v", specs)
+	}
+	const direct = "postgres://app:secret@resource-db:5432/app?sslmode=disable"
+	pooled := ThroughPooler(web.Env, "resource-db")
+	for name, want := range map[string]string{
+		"DB_URL": strings.Replace(direct, "-db", "-db-pool", 1), "DB_HOST": "resource-db-pool", "DB_2_HOST": "resource-db-2",
+		"DSN": "host=resource-db-pool port=5432", "DB_DIRECT_URL": direct, "DIRECT_URL": direct,
+	} {
+		if pooled[name] != want {
+			t.Errorf("%s is %q, want %q", name, pooled[name], want)
+		}
+	}
+}

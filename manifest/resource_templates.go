@@ -85,6 +85,7 @@ func postgres(image, version string) resourceTemplate {
 				"POSTGRES_DB": "app", "PGDATA": postgresData}
 		},
 		tools: sync.OnceValue(tools.Postgres), setting: postgresSetting,
+		options: slices.Concat(resourceOptions, []string{"pooler", "poolerImage", "strict", "superuser"}),
 	}
 }
 
@@ -199,6 +200,7 @@ func (l *loader) addResourceService(r *Resource) {
 		s.Spec.BackupSchedule, s.Spec.History = l.backupSchedule(r), l.history(r)
 	}
 	s.Spec.Copies = l.copies(r)
+	s.Spec.Strict = l.strict(r, s.Spec.Copies)
 	if limit := l.memoryLimit(r, memory); limit > memory {
 		s.Spec.Scale.MemoryLimit, memory = api.Bytes(limit)*api.MiB, limit
 	}
@@ -212,6 +214,8 @@ func (l *loader) addResourceService(r *Resource) {
 	r.URL, r.Service = b.url(string(name), password), &s
 	l.login(r, b, password)
 	s.Command = l.withArguments(r, b, l.withSettings(r, b, s.Command))
+	l.appRole(r)
+	l.checkDurable(r)
 	l.serverEnvironment(r)
 	s.Spec.Environment = sortedKeys(s.Env)
 	switch r.Kind() {

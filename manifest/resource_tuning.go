@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -39,6 +40,43 @@ func Tune(spec *api.ServiceSpec, command []string, memory api.Bytes) (tuned []st
 		return slices.Concat(mysqlFlags(mib), command), env
 	}
 	return command, nil
+}
+
+// ownLog matches a setting about the binary log itself.
+var ownLog = pattern.New(`log[-_]bin($|[\s=])`)
+
+// WithBinaryLog returns a command with which MariaDB keeps a binary log for its archive, as MySQL does by itself. Each
+// commit is on the disk there, or a loss of power would leave a hole that nobody sees. A log that the command or one of
+// the configs asks for stays as it is. Like Tune, this is in no release.
+func WithBinaryLog(spec *api.ServiceSpec, command []string, configs map[string]string) []string {
+	if spec.Resource != "mariadb" || spec.HistoryDays() == 0 || !officialImages.MatchString(spec.Image) ||
+		slices.ContainsFunc(slices.AppendSeq(slices.Clone(command), maps.Values(configs)), ownLog.MatchString) {
+		return command
+	}
+	return slices.Concat([]string{
+		"--log-bin=" + tools.BinaryLog, "--sync-binlog=1", "--binlog-format=ROW", "--max-binlog-size=64M",
+		"--loose-slave-connections-needed-for-purge=0",
+	}, command)
+}
+
+// statisticsScript lets Postgres count what each query costs. The lines come first in postgresql.conf, so that any
+// other list of libraries wins. Statements such as ALTER ROLE are not counted: their text may have a password.
+const statisticsScript = `add='grep -q pg_stat_statements "$PGDATA/postgresql.conf" || { sed -i \
+-e "1i shared_preload_libraries = pg_stat_statements" -e "1i pg_stat_statements.track_utility = off" \
+"$PGDATA/postgresql.conf" && sync "$PGDATA/postgresql.conf"; } || :'
+lib=$(dirname "$(readlink -f "$(command -v postgres)")")/../lib
+if ! test -e "$lib/pg_stat_statements.so" && ! test -e "$lib/postgresql/pg_stat_statements.so"; then :
+elif test -e "$PGDATA/postgresql.conf"; then eval "$add"
+else (echo "$add" >/docker-entrypoint-initdb.d/00-slipway-statistics.sh) 2>/dev/null
+fi
+exec docker-entrypoint.sh "$@"`
+
+// WithStatistics returns a command with which a Postgres of HasTLS knows its most expensive queries.
+func WithStatistics(command []string) []string {
+	if len(command) == 0 {
+		command = []string{"postgres"}
+	}
+	return slices.Concat([]string{"sh", "-c", statisticsScript, "statistics"}, command)
 }
 
 // Isolated returns a command with which a server listens only inside its container, and changes no data by itself. A

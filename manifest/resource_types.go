@@ -43,14 +43,16 @@ func Types() (all []Type) {
 				Option{"schedule", "", "when backups begin, as five fields of cron in UTC; by default once a night"},
 				Option{"storage", "", "disk space for the data, in GB; a limit where the node has quotas"})
 		}
-		if hasHistory(name) {
+		if api.HasArchive(name) {
 			t.Options = append(t.Options,
 				Option{"history", strconv.Itoa(api.HistoryDefault), "how many days it can go back, to any second; 0 for none"})
 		}
 		if api.CanHaveStandbys(name) {
 			t.Options = append(t.Options,
 				Option{"copies", "", "how many copies a durable database has, with its primary"},
-				Option{"durable", "false", "run standbys on other nodes, with automatic failover"})
+				Option{"durable", "false", "run standbys on other nodes, with automatic failover"},
+				Option{"strict", "false", "refuse writes while no standby has them"},
+				Option{"superuser", "true", "whether the user of the app is one; only before the first start"})
 		}
 		if b.setting != nil {
 			t.Options = append(t.Options, Option{"settings", "", "settings of the server, as NAME=VALUE with spaces between"})

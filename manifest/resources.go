@@ -38,6 +38,7 @@ type Resource struct {
 
 	managed map[string]string // the options that AWS gets
 	login   api.DatabaseLogin // what its login says
+	pooler  *Service          // nil unless a service connects through one
 	passed  []string          // the variables of the app that it gets
 	node    *tree.Node
 }

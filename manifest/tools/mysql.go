@@ -31,6 +31,14 @@ done`
 		Obstacles: head + `ask -e "SELECT CONCAT('table ', table_schema, '.', table_name, ' would lose its history: ',
 	'change the version in the manifest and deploy instead') FROM information_schema.tables WHERE table_type = 'SYSTEM VERSIONED'"`,
 
+		Activity: head + script("mysql_activity.sh"),
+		End: head + script("session.sh") + `found=$(ask -e "SELECT id FROM information_schema.processlist WHERE id = $id") ||
+	exit 1
+test -n "$found" || unknown
+ask -e "KILL CONNECTION $id"`,
+		Base: head + script("mysql_base.sh"), Replay: head + script("mysql_replay.sh"),
+		Tail: "own=" + BinaryLog + "\n" + head + script("mysql_tail.sh"),
+
 		Console: login + `exec "$client" $as "$db"`,
 		Export:  login + `exec "$dump" $as $more ` + all + ` "$db"`,
 		Others:  login + script("mysql.sh") + "other_databases",

@@ -34,7 +34,10 @@ while :; do
 done
 ` + client + " replicaof no one >/dev/null"
 	t := Tools{
-		Logins:  programs + script("common.sh", "redis_logins.sh"),
+		Logins:   programs + script("common.sh", "redis_logins.sh"),
+		Activity: programs + script("redis_activity.sh"),
+		End: script("common.sh", "session.sh") + `test "$(` + client +
+			` client kill id "$id" </dev/null)" = 1 || unknown`,
 		Console: "exec " + client + ` ${RESOURCE_HOST:+-h "$RESOURCE_HOST" -p "$RESOURCE_PORT"} $RESOURCE_TLS`,
 		Export:  export, Backup: export, Count: count(""),
 		Import: programs + script("common.sh", "receive.sh", "redis_import.sh"),
@@ -56,7 +59,7 @@ fi
 	}
 	for _, command := range []*string{
 		&t.Logins, &t.Console, &t.Export, &t.Backup, &t.Count, &t.Import, &t.Connections, &t.Try, &t.Rehearse, &t.Serve,
-		&t.Ready, &t.Follow, &t.Copy,
+		&t.Ready, &t.Follow, &t.Copy, &t.Activity, &t.End,
 	} {
 		*command = redisLogin + *command
 	}

@@ -42,6 +42,15 @@ type Tools struct {
 	Copy string
 	// Connections writes the number of connected clients, without itself, a space, and the maximum.
 	Connections string
+	// Activity writes what api.ParseActivity reads. End reads the ID of one of those sessions, and ends it.
+	Activity, End string
+	// Losses writes what a switch to a standby would lose, one sentence in each line.
+	Losses string
+	// Base is Backup with the position of its snapshot in the binary log. Replay follows Rehearse: it reads the events
+	// after that position, as one file of such a log, and applies them.
+	Base, Replay string
+	// Tail answers questions about the binary log until its input ends; see scripts/mysql_tail.sh.
+	Tail string
 	// Locks writes which tables are locked, about twenty times a second, until it is ended. Each line is an array in
 	// JSON: the seconds since 1970, and for a lock also its holder, table and mode. A line without a lock ends each look.
 	// The server needs LocksFlag for it, and LocksMemory more MiB.
@@ -66,6 +75,9 @@ const ExitRefused = 65
 
 // Alternate is added to the name of the owner of a Postgres server for the second role, which acts as the owner.
 const Alternate = "_alternate"
+
+// BinaryLog is the name of the binary log that the rack gives MariaDB. Nobody else reads it, so the rack purges it.
+const BinaryLog = "slipway-log"
 
 //go:embed scripts
 var scripts embed.FS

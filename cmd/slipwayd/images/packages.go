@@ -49,6 +49,11 @@ var services = map[string]service{
 		packages: []string{"memcached"}, entry: memcachedEntry, user: "memcache", uid: 11211, version: "MEMCACHED_VERSION",
 		config: v1.Config{Cmd: []string{"memcached"}, User: "memcache", ExposedPorts: set("11211/tcp")},
 	},
+	"pgbouncer": {
+		packages: []string{"pgbouncer"}, entry: "#!/bin/sh\nexec \"$@\"\n", user: "postgres", uid: 70,
+		version: "PGBOUNCER_VERSION",
+		config:  v1.Config{Cmd: []string{"pgbouncer"}, User: "postgres", ExposedPorts: set("5432/tcp")},
+	},
 	"redis": {
 		packages: []string{"redis-server"}, entry: redisEntry, user: "redis", uid: 999, version: "REDIS_VERSION",
 		config: v1.Config{
@@ -58,7 +63,7 @@ var services = map[string]service{
 }
 
 // Services returns the names that Service knows.
-func Services() []string { return []string{"mariadb", "memcached", "postgres", "redis"} }
+func Services() []string { return []string{"mariadb", "memcached", "pgbouncer", "postgres", "redis"} }
 
 // Service returns the image of a server program and its version. Its Debian packages are downloaded, not installed.
 // The layer is built once per version and kept in cacheDir.

@@ -43,13 +43,14 @@ END
 }
 
 # roles writes all roles with their memberships and settings. The user of the resource keeps its password and rights
-# wherever they are loaded, and the role that alternates with it keeps its password. The role of the standbys belongs to
-# the server.
+# wherever they are loaded, and the role that alternates with it keeps its password. The roles of the rack belong to the
+# server, but slipway_admin may own something.
 roles() {
-	me=$(on "$POSTGRES_DB" -c 'SELECT quote_ident(session_user)') && all=$(pg_dumpall --roles-only -l "$POSTGRES_DB") || return 1
+	me=$(echo "SELECT quote_ident(:'app')" | on "$POSTGRES_DB" -v app="$app") && all=$(pg_dumpall --roles-only -l "$POSTGRES_DB") || return 1
 	printf '%s\n' "$all" | me=$me second=$me$alternate awk '
 		BEGIN { me = ENVIRON["me"]; by = " GRANTED BY " me ";" }
-		/^(CREATE|ALTER) ROLE slipway_standby[ ;]/ { next }
+		/^(CREATE|ALTER) ROLE slipway_standby[ ;]/ || /^ALTER ROLE slipway_admin / { next }
+		/^GRANT / { sub(/ GRANTED BY slipway_admin;$/, ";") }
 		/^CREATE ROLE .*;$/ { print "DO $role$ BEGIN " $0 " EXCEPTION WHEN duplicate_object THEN NULL; END $role$;"; next }
 		index($0, "ALTER ROLE " me " WITH ") == 1 { next }
 		index($0, "ALTER ROLE " ENVIRON["second"] " WITH ") == 1 { sub(/ PASSWORD [^ ;]*/, "") }

@@ -4,6 +4,7 @@
 # With nested, the SQL runs in a transaction, so its own transactions become savepoints.
 # With dumped, it is from pg_dump: owners and grants of unknown roles are left out, roles of policies are created, and
 # schemas may exist.
+# With as_app, it runs as the role that this statement sets, and creates only extensions as the superuser.
 
 # take moves n bytes from the rest of the line to the output.
 function take(n) { out = out substr(rest, 1, n); rest = substr(rest, n + 1) }
@@ -23,6 +24,8 @@ function begin_statement(    head) {
 	} else if (nested && match(head, /^(BEGIN|COMMIT|END|ROLLBACK|START)([ \t]+(WORK|TRANSACTION))?[ \t]*;/)) {
 		out = out (head ~ /^ROLLBACK/ ? "ROLLBACK TO slipway" : "RELEASE slipway; SAVEPOINT slipway")
 		rest = substr(rest, RLENGTH)
+	} else if (as_app != "" && head ~ /^CREATE[ \t]+EXTENSION/) {
+		out = out "SET ROLE NONE; "; suffix = " " as_app
 	} else if (dumped && rest ~ /^CREATE SCHEMA / && rest !~ /^CREATE SCHEMA IF /) {
 		take(14); out = out "IF NOT EXISTS "
 	} else if (dumped && rest ~ /^CREATE POLICY /) {

@@ -32,7 +32,7 @@ END
 
 neutral
 begin_backup PostgreSQL
-mark "user $POSTGRES_USER"
+mark "user $app"
 mark roles
 roles || fail 'the roles cannot be dumped'
 backup_database "$POSTGRES_DB" || fail "database $POSTGRES_DB cannot be dumped"

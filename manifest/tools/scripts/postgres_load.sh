@@ -16,9 +16,14 @@ load() {
 	return 1
 }
 
+# What a dump of one database creates belongs to the app, also if that is no superuser.
+as_app= rights=SUPERUSER
+test "$app" = "$POSTGRES_USER" || as_app="SET ROLE \"$app\"; " rights=NOSUPERUSER
+
 # adapted COMMAND writes the SQL of a command as postgres_adapt.awk changes it. plain writes $f as SQL.
 adapted() {
-	{ "$@" || echo >"$work/failed"; } | awk -v dumped="$dumped" -v nested="$nested" "$adapt" && test ! -e "$work/failed"
+	printf %s "$as_app" &&
+		{ "$@" || echo >"$work/failed"; } | awk -v dumped="$dumped" -v nested="$nested" -v as_app="$as_app" "$adapt" && test ! -e "$work/failed"
 }
 plain() { if begins '^PGDMP'; then pg_restore --no-owner --no-acl -f - "$f"; else cat "$f"; fi; }
 
@@ -54,7 +59,7 @@ stage() {
 	staged=$((staged + 1))
 	new=slipway_new_${run}_$staged
 	swaps="$swaps${swaps:+, }($(literal "$1"), '$new', 'slipway_old_${run}_$staged')"
-	load postgres echo "CREATE DATABASE $new TEMPLATE template0 $2;" || exit
+	load postgres echo "CREATE DATABASE $new TEMPLATE template0 ${as_app:+OWNER \"$app\" }$2;" || exit
 }
 
 # swap gives all staged databases their names in one transaction, so it cannot end half done. A rename keeps new clients
@@ -100,9 +105,9 @@ replace_roles() {
 	known=$(on postgres -c "SELECT string_agg(oid::text, ', ') FROM pg_roles") || exit 1
 	load postgres exactly "$work/roles" || exit
 	added=$(on postgres -c "SELECT concat('', string_agg(format('DROP ROLE %I;', rolname), ' ')) FROM pg_roles WHERE oid NOT IN ($known)") || exit 1
-	test "$owner" != "$POSTGRES_USER" || return 0
-	on postgres -v owner="$owner" -v password="$POSTGRES_PASSWORD" <<'END' || exit 1
-ALTER ROLE SESSION_USER SUPERUSER LOGIN PASSWORD :'password' VALID UNTIL 'infinity';
+	test "$owner" != "$app" || return 0
+	on postgres -v owner="$owner" -v app="$app" -v rights=$rights -v password="$POSTGRES_PASSWORD" <<'END' || exit 1
+ALTER ROLE :"app" :rights LOGIN PASSWORD :'password' VALID UNTIL 'infinity';
 ALTER ROLE :"owner" SUPERUSER;
 END
 }
@@ -121,7 +126,7 @@ replace_server() {
 		load "$new" unhurried part contents $staged || { code=$?; echo "in database $name; nothing was replaced" >&2; exit $code; }
 		analyze "$new"
 		load "$new" part properties $staged || exit
-		test "$owner" = "$POSTGRES_USER" || echo 'REASSIGN OWNED BY :"owner" TO SESSION_USER' | on "$new" -v owner="$owner" || exit 1
+		test "$owner" = "$app" || echo 'REASSIGN OWNED BY :"owner" TO :"app"' | on "$new" -v owner="$owner" -v app="$app" || exit 1
 	done <<END
 $names
 END

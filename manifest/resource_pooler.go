@@ -1,0 +1,159 @@
+package manifest
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"slipway/api"
+	"slipway/manifest/internal/tree"
+)
+
+// poolerImage has PgBouncer, whose makers publish no image. Any other with pgbouncer, sh and sed will do, if its user
+// is not root.
+const poolerImage = "edoburu/pgbouncer:v1.24.1-p1"
+
+// poolerScript starts PgBouncer. It finds a new primary within a second. While the password changes, it knows both.
+const poolerScript = `cd /tmp && umask 077 || exit
+quoted() { printf '"%s"' "$(printf %s "$1" | sed 's/"/""/g')"; }
+login() { test -z "$1" || printf '%s %s\n' "$(quoted "$1")" "$(quoted "$2")"; }
+{ login "$POOL_USER" "$POOL_PASSWORD"; login "$POOL_OTHER_NAME" "$POOL_OTHER_SECRET"; } >users || exit
+cat >pgbouncer.ini <<END || exit
+[databases]
+* = host=$POOL_HOST port=$PORT
+[pgbouncer]
+listen_addr = 0.0.0.0
+listen_port = $PORT
+unix_socket_dir =
+auth_type = $(test -n "$POOL_PASSWORD" && echo scram-sha-256 || echo trust)
+auth_file = /tmp/users
+pool_mode = $POOL_MODE
+default_pool_size = $POOL_SIZE
+max_db_connections = $POOL_SIZE
+max_client_conn = 2000
+ignore_startup_parameters = extra_float_digits
+dns_max_ttl = 1
+dns_nxdomain_ttl = 1
+server_login_retry = 1
+server_connect_timeout = 3
+log_connections = 0
+log_disconnections = 0
+log_stats = 0
+END
+exec pgbouncer pgbouncer.ini`
+
+// poolers gives each database with the option pooler a service that pools its connections, if any service links to it.
+// It needs all services, with their order.
+func (l *loader) poolers(m *Manifest) {
+	for i := range m.Resources {
+		r := &m.Resources[i]
+		mode := l.poolMode(r)
+		if mode == "" {
+			continue
+		}
+		at, called, name := r.node.Get("options", "pooler"), tree.Short(string(r.Name)), r.Name.Service().Pooler()
+		if len(name) > api.NameMax || m.has(string(name)) ||
+			slices.ContainsFunc(m.Resources, func(other Resource) bool { return other.Name.Service() == name }) {
+			l.Problem(at, "resource %s: its pooler cannot have the name %s", called, name).Hint("rename the resource")
+			continue
+		}
+		for k := range m.Services {
+			if s := &m.Services[k]; slices.ContainsFunc(s.Links, func(link Link) bool { return link.Resource == r.Name }) {
+				r.pooler = cmp.Or(r.pooler, newPooler(r, mode))
+				s.Spec.DependsOn = append(s.Spec.DependsOn, api.Dependency{Service: name, Condition: api.ConditionHealthy})
+				s.Env[directVariable(r.Name)] = r.URL
+			}
+		}
+		if r.pooler == nil {
+			l.Warn(at, "resource %s gets no pooler, because no service of this app links to it", called).Lost = true
+		}
+	}
+}
+
+// poolMode returns when the pooler of a resource takes a connection back; "" if it has none.
+func (l *loader) poolMode(r *Resource) string {
+	switch mode := r.Options["pooler"]; {
+	case r.Service == nil || !api.CanHaveStandbys(r.Kind()):
+	case mode == "transaction", mode == "session":
+		if !l.lacks.sickness {
+			return mode
+		}
+		l.Problem(r.node.Get("options", "pooler"), "resource %s: this rack does not know the option pooler yet",
+			tree.Short(string(r.Name))).Hint("finish its upgrade: slipway rack upgrade --finish")
+	case mode != "" && mode != "true" && mode != "false":
+		l.Problem(r.node.Get("options", "pooler"), "resource %s: pooler must be true, false, transaction or session",
+			tree.Short(string(r.Name)))
+	case l.flag(r, "pooler", false):
+		return "transaction"
+	}
+	return ""
+}
+
+// newPooler returns the service that pools the connections to a database. Each copy may have a fifth of them: there can
+// be two copies, and twice as many while they restart.
+func newPooler(r *Resource, mode string) *Service {
+	database, count := &r.Service.Spec, 1
+	if database.Copies > 1 {
+		count = 2
+	}
+	limit, err := strconv.Atoi(r.setting("max_connections"))
+	if err != nil {
+		limit = 100
+	}
+	at, _ := url.Parse(r.URL) // the rack has made it
+	password, _ := at.User.Password()
+	s := &Service{
+		node: r.node, Command: []string{"sh", "-c", poolerScript}, Moments: map[api.Moment][]string{api.MomentEntrypoint: {}},
+		Env: map[string]string{
+			"POOL_HOST": string(database.Name), "POOL_USER": at.User.Username(), "POOL_PASSWORD": password,
+			"POOL_MODE": mode, "POOL_SIZE": strconv.Itoa(max(1, limit/5)),
+		},
+	}
+	s.Spec = api.ServiceSpec{
+		Name: database.Name.Pooler(), PoolerOf: database.Name, Image: cmp.Or(r.Options["poolerImage"], poolerImage),
+		OwnEntrypoint: true, StopSignal: "SIGINT", Internal: true, Port: database.Port, Resources: []string{string(r.Name)},
+		Health: api.Health{
+			TCP: true, Path: "/", Grace: 30 * time.Second, Interval: 5 * time.Second, Timeout: 3 * time.Second,
+		},
+		Timeout: time.Minute, Grace: 30 * time.Second, Minimum: 100, Maximum: 200, Priority: 50,
+		Ulimits:     []api.Ulimit{{Name: "nofile", Soft: 4096, Hard: 4096}},
+		Scale:       api.Scale{Count: count, Min: count, Max: count, Ask: api.Amount{CPU: 50, Memory: 64 * api.MiB}},
+		Environment: sortedKeys(s.Env),
+	}
+	return s
+}
+
+// directVariable returns the name of the variable whose URL leads past the pooler of a resource.
+func directVariable(r api.ResourceName) string { return envPrefix(string(r)) + "_DIRECT_URL" }
+
+// ThroughPooler returns the variables of a process, with the pooler in the place of a database. A release has the
+// direct address everywhere, so whatever does not ask for the pooler goes past it. So do the variables with DIRECT in
+// their names.
+func ThroughPooler(env map[string]string, database api.ServiceName) map[string]string {
+	direct := directVariable(database.Resource())
+	if env[direct] == "" {
+		return env
+	}
+	host := regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(string(database)) + `($|[^\w.-])`)
+	env = maps.Clone(env)
+	for name, value := range env {
+		if !strings.Contains(name, "DIRECT") {
+			env[name] = host.ReplaceAllString(value, "${1}"+string(database.Pooler())+"${2}")
+		}
+	}
+	return env
+}
+
+// PoolerLogins returns the variables with which a pooler accepts the logins of a change of the password.
+func PoolerLogins(accepted []api.ResourceLogin) map[string]string {
+	env := map[string]string{"POOL_USER": accepted[0].User, "POOL_PASSWORD": accepted[0].Password}
+	if len(accepted) > 1 {
+		env["POOL_OTHER_NAME"], env["POOL_OTHER_SECRET"] = accepted[1].User, accepted[1].Password
+	}
+	return env
+}
