@@ -27,6 +27,7 @@ var byMachines = []Command{
 	SetFiring{}, TellChannel{}, NoteDelivery{},
 	NoteArchive{}, MarkArchive{},
 	AddStandby{}, StartStandby{}, SetStandby{}, DropStandby{}, ConfirmStandbys{}, DoubtStandbys{}, NoteStandby{},
+	NoteSickness{}, SetStrict{},
 	BeginSwitch{}, ForceFailover{}, AbortSwitch{}, PromoteStandby{}, // see standby_test.go
 	RegisterNode{}, UpdateProcesses{}, AckRoutes{}, ApplyPlan{}, SetWant{}, UpdateDeployment{}, SetRoutes{}, ChangeRoutes{}, SetReady{}, SetDesired{},
 	SetNodeStatus{}, StartBuild{}, Autoscale{}, Reap{}, PurgeApp{}, PutServer{}, PutHolding{}, RunTimer{}, PurgeService{},

@@ -53,6 +53,7 @@ const (
 	FormatHeld         = 13 // held manifests, shared values, stopped and renamed apps, invitations, former domains
 	FormatPlaces       = 13 // the rack chooses where resources are, runs buckets and mailboxes, and gives Postgres TLS
 	FormatDocker       = 13 // steady addresses, services that end, files outside of volumes, updates and catalogues
+	FormatSickness     = 13 // sick primaries are replaced; strict databases, poolers, and archives of MySQL
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 
@@ -105,6 +106,7 @@ func Later() map[uint32][]Command {
 			BeginClone{}, MoveClone{}, EndClone{}, DropClone{},
 			HoldChanges{}, BeginRename{}, RenameApp{}, EndRename{}, PutShared{}, NoteShared{}, RemoveShared{},
 			SetDomain{}, ForgetDomain{}, PutBucketKeys{}, PutCatalogue{}, MoveTrial{},
+			NoteSickness{}, SetStrict{},
 		},
 	}
 	maps.Copy(later, upcoming())

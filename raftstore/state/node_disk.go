@@ -18,13 +18,14 @@ type ReportDisk struct {
 func (ReportDisk) Type() string { return "report_disk" }
 
 // DiskMoved reports whether a measurement is worth an entry in the log: it has another level or other oversized
-// volumes, or differs from the stored one by 1 % of the disk. Either may be nil.
+// volumes, has stalled or goes on, or differs from the stored one by 1 % of the disk. Either may be nil.
 func DiskMoved(stored, now *api.Disk) bool {
 	if stored == nil || now == nil {
 		return stored != now
 	}
 	far := func(a, b, all int64) bool { return a != b && max(a-b, b-a) >= all/100 }
-	return stored.Level != now.Level || far(int64(stored.Size), int64(now.Size), int64(now.Size)) ||
+	return stored.Level != now.Level || stored.Stalled.IsZero() != now.Stalled.IsZero() ||
+		far(int64(stored.Size), int64(now.Size), int64(now.Size)) ||
 		far(int64(stored.Free), int64(now.Free), int64(now.Size)) || far(stored.FreeInodes, now.FreeInodes, now.Inodes) ||
 		!slices.EqualFunc(stored.Oversized, now.Oversized, func(a, b api.OversizedVolume) bool {
 			return sameState(a, b) && a.Reserved == b.Reserved && !far(int64(a.Size), int64(b.Size), 10*int64(a.Size))
@@ -50,6 +51,9 @@ func (r ReportDisk) Apply(n *api.Node, at time.Time) (events []api.Event) {
 	if d.Level != old.Level {
 		d.Since = at
 		events = append(events, diskEvent(n, &d))
+	}
+	if !d.Stalled.IsZero() && old.Stalled.IsZero() {
+		events = append(events, api.Event{Type: "node.disk_stalled", Object: string(n.ID), Message: n.Name + ": writes hang"})
 	}
 	d.Oversized = slices.Clone(d.Oversized)
 	for i := range d.Oversized {

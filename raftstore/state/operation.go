@@ -18,11 +18,13 @@ type (
 		Volume api.VolumeID
 	}
 	// SettleData ends an operation whose data are in use. Late means that their service has not become ready in time.
+	// With Back, which says why, a database goes back to the data of before instead; see DataBefore.
 	SettleData struct {
 		App       api.AppName
 		Volume    api.VolumeID
 		Operation api.OperationID
 		Late      bool
+		Back      string `json:",omitzero" since:"13"`
 	}
 	// CancelOperation ends a backup, a restore, an upgrade, a move or a clone of an app. The data in use do not change.
 	CancelOperation struct {
@@ -164,14 +166,19 @@ func (cmd SettleData) changeOperation(c *change) *api.Error {
 	if id, _ := Unsettled(&r); id == "" || id != cmd.Operation {
 		return hasEnded(cmd.Operation)
 	}
+	restore := r.Restore != nil && RestoreID(&r) == cmd.Operation
+	if cmd.Back != "" && restore {
+		return c.goBack(&r, cmd.Back)
+	}
 	settle := func(course *api.Course) {
 		course.Settled = c.at
 		if cmd.Late {
 			course.Reason = api.ReasonNotReady
 		}
 	}
-	if r.Restore != nil && RestoreID(&r) == cmd.Operation {
+	if restore {
 		amend(&r.Restore.Course, settle)
+		c.announceSettled(&r, cmd.Late)
 	} else {
 		amend(&r.Move.Course, settle)
 	}

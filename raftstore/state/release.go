@@ -117,7 +117,7 @@ func core(s api.ServiceSpec) api.ServiceSpec {
 	s.BackupSchedule, s.History = "", 0
 	s.DependsOn, s.Aliases, s.ProgressDeadline, s.CrashRestartLimit = nil, nil, 0, 0
 	s.Minimum, s.Maximum, s.Scale.Count, s.Scale.Min, s.Scale.Max = 0, 0, 0, 0, 0
-	s.Scale.Targets, s.Copies = nil, 0
+	s.Scale.Targets, s.Copies, s.Strict = nil, 0, false
 	return s
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Seen returns what the node of a copy has noticed about it; nil for nothing.
 func (v *View) Seen(p *api.Process) *api.Seen {
-	if p.Kind != api.KindService {
+	if !isCopy(p) {
 		return nil
 	}
 	if s, ok := v.Service(p.Key()); ok {
@@ -19,7 +19,7 @@ func (v *View) Seen(p *api.Process) *api.Seen {
 
 // noteSeen stores that, and forgets it of the processes that the rack no longer has.
 func (c *change) noteSeen(p *api.Process, seen *api.Seen) {
-	if reflect.DeepEqual(seen, c.Seen(p)) || p.Kind != api.KindService {
+	if reflect.DeepEqual(seen, c.Seen(p)) || !isCopy(p) {
 		return
 	}
 	s, err := c.service(p.Key())
@@ -41,3 +41,5 @@ func (c *change) noteSeen(p *api.Process, seen *api.Seen) {
 	}
 	c.saveService(s)
 }
+
+func isCopy(p *api.Process) bool { return p.Kind == api.KindService || p.Kind == api.KindStandby }

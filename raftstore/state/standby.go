@@ -94,7 +94,9 @@ func (c *change) changeStandbys(cmd standbyCommand) *api.Error {
 	if err != nil {
 		return err
 	}
-	if _, first := cmd.(AddStandby); DatabaseOf(&r) != d || r.Replication == nil && !first {
+	_, adds := cmd.(AddStandby)
+	_, binds := cmd.(SetStrict)
+	if DatabaseOf(&r) != d || r.Replication == nil && !adds && !binds {
 		return api.Errorf(api.CodeConflict, "the roles of %s have changed meanwhile; see: slipway resources info %s -a %s",
 			r.Name(), r.Name(), r.App)
 	}
@@ -301,7 +303,7 @@ func (c *change) placePrimary(known *api.VolumeRecord, p *api.Process) (reason s
 
 // newPrimary records the process of the primary. Standbys that were joining the one before must begin again.
 func (c *change) newPrimary(r *api.VolumeRecord, id api.ProcessID) {
-	r.Replication.Primary = id
+	r.Replication.Primary, r.Replication.Sick = id, nil
 	r.Replication.Revision++
 	for _, s := range r.Standbys {
 		if s.Joining() {
@@ -323,7 +325,7 @@ func (c *change) resetStandbys(r *api.VolumeRecord, reason string) {
 	c.setSafe(r, false)
 	x := r.Replication
 	x.Revision, x.Primary, x.Served, x.Switch, x.Aborted = x.Revision+1, "", "", nil, time.Time{}
-	x.Problem, x.Reason = "", ""
+	x.Problem, x.Reason, x.Sick, x.Refusing = "", "", nil, false
 }
 
 // standbys checks the roles of a database.

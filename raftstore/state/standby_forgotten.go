@@ -74,7 +74,7 @@ func (c *change) adoptNewest(r *api.VolumeRecord) {
 	r.Current.Since = c.at
 	c.setSafe(r, false)
 	x.Revision, x.Primary, x.Served, x.Switch, x.Aborted = x.Revision+1, "", "", nil, time.Time{}
-	x.Problem, x.Reason = "", ""
+	x.Problem, x.Reason, x.Sick, x.Refusing = "", "", nil, false
 	if p, ok := c.Process(newest.Process); ok && p.Live() {
 		c.promote(r, p)
 	}

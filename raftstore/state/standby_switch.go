@@ -12,13 +12,15 @@ import (
 // A switch has two steps, and a new leader can continue after each. Between them the leader cuts the standbys off the
 // old primary, which then cannot acknowledge a commit any more, wherever it runs.
 type (
-	// BeginSwitch stops the primary, and takes its name away. To is as in api.Switch.
+	// BeginSwitch stops the primary, and takes its name away. To and Sick are as in api.Switch.
 	BeginSwitch struct {
 		Database
 		To     int32
 		Reason string
+		Sick   bool `json:",omitzero" since:"13"`
 	}
-	// ForceFailover begins a switch that does not wait for the standbys that are away, or goes on without them.
+	// ForceFailover begins a switch that does not wait for the standbys that are away, or goes on without them. It
+	// also replaces a sick primary that the rack would keep, and then loses nothing if it can.
 	ForceFailover struct{ Database }
 	// AbortSwitch lets the old primary start again. It has every commit, for no standby has been chosen.
 	AbortSwitch struct {
@@ -46,7 +48,7 @@ func (cmd BeginSwitch) change(c *change, r *api.VolumeRecord) *api.Error {
 	if why := c.NoFailover(r); why != "" {
 		return api.Errorf(api.CodeConflict, "no standby of %s can take over: %s", r.Name(), why)
 	}
-	c.beginSwitch(r, api.Switch{Reason: cmd.Reason, To: cmd.To})
+	c.beginSwitch(r, api.Switch{Reason: cmd.Reason, To: cmd.To, Sick: cmd.Sick})
 	return nil
 }
 
@@ -71,7 +73,12 @@ func (cmd ForceFailover) change(c *change, r *api.VolumeRecord) *api.Error {
 		return api.Errorf(api.CodeConflict,
 			"%s is being upgraded, so nothing was forced; wait for that: slipway volumes -a %s", r.Name(), r.App)
 	}
-	if _, serves := c.Serving(r); serves {
+	sick := r.Replication.Sick != nil && !r.Switching()
+	if sick && c.NoFailover(r) == "" {
+		c.beginSwitch(r, api.Switch{Reason: "asked for by " + c.actor})
+		return nil
+	}
+	if _, serves := c.Serving(r); serves && !sick {
 		return api.Errorf(api.CodeConflict,
 			"the primary of %s serves, so nothing was forced; to let a standby take over without a loss: slipway restart %s -a %s",
 			r.Name(), r.Service, r.App)
@@ -121,6 +128,7 @@ func (cmd PromoteStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 	c.endMoveBySwitch(r)
 	c.event(switchWord(x.Switch)+".done", r.App, r.Name(),
 		fmt.Sprintf("the primary is on node %s, and was on %s", next.NodeName, old.NodeName))
+	c.countRelapse(x)
 	x.Switch, x.Aborted = nil, time.Time{}
 	c.setSafe(r, false) // the other standbys may lack the last commits
 	return nil

@@ -110,7 +110,11 @@ func LastWords(p *api.Process) string {
 // CopiesOf describes the copies of a database; nil if it has no standbys and should have none.
 func (v *View) CopiesOf(r *api.VolumeRecord) *api.CopiesInfo {
 	info := &api.CopiesInfo{Wanted: v.CopiesWanted(r), Standbys: []api.StandbyInfo{}, Why: v.WhyUnsafe(r)}
+	if x := r.Replication; info.Why == "" && x.Sick != nil {
+		info.Why = x.Sick.Withheld
+	}
 	info.Safe = info.Why == ""
+	info.Headless = v.LossOf(r) != nil || v.Leading(r) == nil
 	if info.Wanted < 2 && len(r.Standbys) == 0 {
 		return nil
 	}
@@ -131,6 +135,9 @@ func (v *View) CopiesOf(r *api.VolumeRecord) *api.CopiesInfo {
 			one.Problem = "its node is down"
 		case p != nil && p.Live():
 			one.Process = p.ID
+			if !Up(p) && s.Counts() {
+				one.Problem = cmp.Or(one.Problem, "it takes no connections")
+			}
 		case p != nil && Crashed(p) && !s.Has(api.ReasonNewestData):
 			one.Problem = LastWords(p)
 		default:

@@ -255,7 +255,8 @@ func checkServices(t *api.Team, r *api.Release, before, active []api.ServiceSpec
 	for i := range r.Services {
 		spec := &r.Services[i]
 		had := specIn(before, spec.Name)
-		if most := t.Quota.PriorityMax(); spec.Priority > most && spec.Resource == "" && // the rack sets that of resources
+		chosen := spec.Resource == "" && spec.PoolerOf == "" // the rack sets the priority of the others
+		if most := t.Quota.PriorityMax(); spec.Priority > most && chosen &&
 			(had == nil || spec.Priority > had.Priority) {
 			return api.Errorf(api.CodeExhausted, "service %s has priority %d, and the quota of team %s allows %d; "+
 				"lower it, or ask an admin for: slipway teams set %s --priority %d", spec.Name, spec.Priority, t.Name, most,

@@ -7,7 +7,7 @@ import (
 	"slipway/api"
 )
 
-// The commands about the archive of a Postgres database. What it has is in the vault; the state has only a summary.
+// The commands about the archive of a database. What it has is in the vault; the state has only a summary.
 type (
 	// NoteArchive records the summary, except Marks and Replaced. Gap says why the WAL could not be continued, if that
 	// has just been found.

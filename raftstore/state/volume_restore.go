@@ -147,8 +147,7 @@ func (c *change) endRestore(cmd EndRestore) *api.Error {
 func (c *change) useRestored(r *api.VolumeRecord) {
 	into := r.Restore.Into
 	r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
-	c.event("restore.done", r.App, r.Name(),
-		fmt.Sprintf("%s is in use, as generation %d on node %s", into.Source(), into.Number, into.NodeName))
+	c.announceUse(r)
 	c.endHistory(r)
 	c.use(r, into, into.Source()+" was restored")
 }

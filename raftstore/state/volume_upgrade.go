@@ -3,7 +3,6 @@ package state
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"slipway/api"
 )
@@ -178,8 +177,7 @@ func (c *change) endUpgrade(r *api.VolumeRecord, notes string) {
 		return
 	}
 	r.Restore.Status, r.Restore.Ended, r.Restore.Message = api.RestoreDone, c.at, notes
-	c.event("upgrade.done", r.App, r.Name(), strings.TrimSuffix(fmt.Sprintf("%s runs, as generation %d on node %s; %s",
-		up.To.Image, r.Restore.Into.Number, r.Restore.Into.NodeName, notes), "; "))
+	c.announceUse(r)
 	into := r.Restore.Into
 	into.Version = &up.To
 	c.endHistory(r)
