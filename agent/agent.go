@@ -144,6 +144,7 @@ type Agent struct {
 	states         map[api.ProcessID]api.ProcessStatus // last reported
 	router         *api.RouterStatus
 	disk           *api.Disk
+	writing        time.Time             // since when a write of tryDisk has not ended
 	oversized      []api.OversizedVolume // nil until the volumes were measured
 	toldVersion    uint64                // version of the last table from the servers
 	appliedVersion uint64                // version of the last table given to the router

@@ -95,6 +95,7 @@ func (o *Options) disks(ctx context.Context) (d Disks) {
 		d.LayerDirs = o.Layers.LayerDirs
 	}
 	d.Fullest = func(before api.DiskLevel) (*api.Disk, error) { return fullest(dirs, before) }
+	d.Write = func() { writeThrough(filepath.Join(o.Dir, "volumes")) }
 	return d
 }
 

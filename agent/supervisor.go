@@ -65,6 +65,8 @@ type HealthStatus struct {
 	StopReason string
 	// Ports is what was found out about the ports of the process.
 	Ports health.Ports
+	// Crowd is nil unless it is a database that has no connections left.
+	Crowd *api.Crowd
 }
 
 // Evidence explains a failure.
@@ -472,7 +474,9 @@ func (s *supervisor) recordHealth(ctx context.Context, a *api.Assignment, l Loca
 	}
 	changed := l.Status.Health != f.Health
 	l.Status.Health, l.Status.Probe = f.Health, f.Probe
-	l.Seen = seenWith(l.Seen, func(seen *api.Seen) { seen.NotHTTP, seen.Web = f.Ports.NotHTTP, f.Ports.Web })
+	l.Seen = seenWith(l.Seen, func(seen *api.Seen) {
+		seen.NotHTTP, seen.Web, seen.Crowd = f.Ports.NotHTTP, f.Ports.Web, f.Crowd
+	})
 	if f.Health == api.HealthHealthy && l.Status.Healthy.IsZero() {
 		if err := s.engine.Ready(a); err != nil { // the servers will know, and that protects the data too
 			s.log.Error("first start not recorded", "process", s.id, "err", err)

@@ -14,7 +14,8 @@ import (
 )
 
 // greeting checks whether a database is ready for queries. After a crash, a database accepts connections long before
-// its recovery has finished. No greeting needs a password.
+// its recovery has finished. No greeting needs a password. A database without a free connection is ready: it serves
+// those that it has, and its clients must learn the real reason.
 type greeting struct {
 	say    string
 	answer func(*bufio.Reader) error
@@ -39,6 +40,9 @@ var postgres = greeting{say: "\x00\x00\x00\x1f\x00\x03\x00\x00user\x00app\x00dat
 		message := make([]byte, 512)
 		n, _ := r.Read(message) // as much of the error message as there is
 		for field := range bytes.SplitSeq(message[min(n, 4):n], []byte{0}) {
+			if string(field) == "C53300" { // too many connections; the code comes before the text
+				return nil
+			}
 			if text, ok := bytes.CutPrefix(field, []byte("M")); ok {
 				return fmt.Errorf("the database says: %s", text)
 			}
@@ -74,13 +78,18 @@ func mysqlAnswer(r *bufio.Reader) error {
 			return err
 		}
 	}
-	if head[4] != 10 {
-		return fmt.Errorf("the database refuses connections")
+	const handshake, failure, tooManyConnections = 10, 0xff, 1040
+	code, _ := r.Peek(2) // a handshake has none
+	full := head[4] == failure && len(code) == 2 && binary.LittleEndian.Uint16(code) == tooManyConnections
+	if head[4] == handshake || full {
+		return nil
 	}
-	return nil
+	return errors.New("the database refuses connections")
 }
 
-var redis = greeting{say: "PING\r\n", answer: func(r *bufio.Reader) error { return line(r, "+PONG", "-NOAUTH") }}
+var redis = greeting{say: "PING\r\n", answer: func(r *bufio.Reader) error {
+	return line(r, "+PONG", "-NOAUTH", "-ERR max number of clients")
+}}
 
 // line reads a response of one line, which must begin with one of the given texts.
 func line(r *bufio.Reader, good ...string) error {

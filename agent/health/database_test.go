@@ -16,6 +16,9 @@ func TestDatabasesSayWhetherTheyTakeWork(t *testing.T) {
 	for _, c := range []struct{ kind, answer, problem string }{
 		{"postgres", "R\x00\x00\x00\x17", ""},
 		{"postgis", "E\x00\x00\x00\x50SFATAL\x00VFATAL\x00C57P03\x00Mthe database system is starting up\x00\x00", "the database system is starting up"},
+		{"postgres", "E\x00\x00\x00\x50SFATAL\x00VFATAL\x00C53300\x00Msorry, too many clients already\x00\x00", ""},
+		{"mariadb", "\x17\x00\x00\x00\xff\x10\x04Too many connections", ""},
+		{"redis", "-ERR max number of clients reached\r\n", ""},
 		{"postgres", "HTTP/1.1 400", "begins with 'H'"},
 		{"postgres", "", "EOF"},
 		{"mysql", "\x4a\x00\x00\x00\x0a8.4.0\x00", ""},

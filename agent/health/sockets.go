@@ -15,23 +15,43 @@ const socketsMax = 20
 
 // Sockets lists the TCP ports that are open for connections in the network namespace of a process, as "tcp
 // 0.0.0.0:80". It reads /proc/<pid>/net (proc(5)).
-func Sockets(pid int) ([]string, error) {
-	var out []string
+func Sockets(pid int) (out []string, err error) {
+	err = eachSocket(pid, func(line string) {
+		if addr, ok := listening(line); ok && len(out) < socketsMax && !slices.Contains(out, addr) {
+			out = append(out, addr)
+		}
+	})
+	slices.Sort(out)
+	return out, err
+}
+
+// Clients counts the connections to a port in the network namespace of a process, by the address that they come from.
+func Clients(pid, port int) (map[string]int, error) {
+	const stateEstablished = "01"
+	all := map[string]int{}
+	return all, eachSocket(pid, func(line string) {
+		if fields := strings.Fields(line); len(fields) >= 4 && fields[3] == stateEstablished {
+			_, own, _ := endpoint(fields[1]) // 0 if it cannot be read
+			if from, _, ok := endpoint(fields[2]); ok && int(own) == port {
+				all[from.String()]++
+			}
+		}
+	})
+}
+
+// eachSocket passes on the lines of /proc/<pid>/net/tcp and tcp6.
+func eachSocket(pid int, use func(line string)) error {
 	for _, file := range []string{"tcp", "tcp6"} {
 		f, err := os.Open(fmt.Sprintf("/proc/%d/net/%s", pid, file))
 		if err != nil {
-			return nil, fmt.Errorf("sockets of process %d: %w", pid, err)
+			return fmt.Errorf("sockets of process %d: %w", pid, err)
 		}
-		lines := bufio.NewScanner(f)
-		for lines.Scan() && len(out) < socketsMax {
-			if addr, ok := listening(lines.Text()); ok && !slices.Contains(out, addr) {
-				out = append(out, addr)
-			}
+		for lines := bufio.NewScanner(f); lines.Scan(); {
+			use(lines.Text())
 		}
 		f.Close()
 	}
-	slices.Sort(out)
-	return out, nil
+	return nil
 }
 
 // listening parses one line of /proc/net/tcp. It returns false if the socket is not in the state LISTEN.
@@ -41,20 +61,25 @@ func listening(line string) (string, bool) {
 	if len(fields) < 4 || fields[3] != stateListen {
 		return "", false
 	}
-	host, port, ok := strings.Cut(fields[1], ":")
+	ip, port, ok := endpoint(fields[1])
 	if !ok {
 		return "", false
 	}
-	var p uint16
-	if _, err := fmt.Sscanf(port, "%04X", &p); err != nil {
-		return "", false
+	return "tcp " + net.JoinHostPort(ip.String(), fmt.Sprint(port)), true
+}
+
+// endpoint parses an address in /proc/net/tcp.
+func endpoint(field string) (ip net.IP, port uint16, ok bool) {
+	host, digits, _ := strings.Cut(field, ":")
+	if _, err := fmt.Sscanf(digits, "%04X", &port); err != nil {
+		return nil, 0, false
 	}
 	raw, err := hex.DecodeString(host)
 	if err != nil || len(raw)%4 != 0 {
-		return "", false
+		return nil, 0, false
 	}
 	for i := 0; i < len(raw); i += 4 { // each 32-bit word is in the machine's byte order, little-endian
 		slices.Reverse(raw[i : i+4])
 	}
-	return "tcp " + net.JoinHostPort(net.IP(raw).String(), fmt.Sprint(p)), true
+	return raw, port, true
 }
