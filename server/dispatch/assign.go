@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,6 +63,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	if err := from.addTask(&a); err != nil {
 		return a, err
 	}
+	server := slices.Equal(a.Command, from.secret.Services[p.Service].Command)
 	tune(&a, from.secret.Services[p.Service].Command)
 	isolate(v, p, &a)
 	if err := from.settleLogins(&a); err != nil {
@@ -72,6 +74,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	}
 	addStandby(v, p, &a)
 	useCertificate(&a)
+	equip(v, &a, server)
 	err := addGeneration(v, p, &a)
 	return a, err
 }
@@ -136,6 +139,7 @@ func (o *origin) addSecrets(a *api.Assignment) (err error) {
 	}
 	mine := o.secret.Services[o.p.Service]
 	a.Env, a.Command = environment(o.v, o.p, o.release, o.build, o.spec, mine.Env), mine.Command
+	o.usePoolers(a)
 	if asCopy(o.p) { // only copies run commands beside the main one
 		a.Moments, a.InitImage = mine.Moments, o.build.Images[api.InitImage(o.p.Service)]
 	} else {

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -18,6 +19,9 @@ func (s *Server) recordDisk(ctx context.Context, node api.NodeID, beat api.Heart
 	}
 	if beat.VolumesPending && beat.Disk != nil && n.Disk != nil {
 		beat.Disk.Oversized = n.Disk.Oversized
+	}
+	if beat.Disk != nil && v.Format() < state.FormatSickness {
+		beat.Disk.Stalled = time.Time{}
 	}
 	if !state.DiskMoved(n.Disk, beat.Disk) {
 		return

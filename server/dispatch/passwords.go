@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"maps"
 	"slices"
 
 	"slipway/api"
@@ -31,6 +32,9 @@ func renewLogins(v *state.View, app *api.App, a *api.Assignment, env map[string]
 			return r.App != a.App || api.ResourceName(name).Service() != r.Service
 		}))
 		renewRest(a, renew)
+		if r.App == a.App && r.Service == a.Spec.PoolerOf {
+			maps.Copy(a.Env, manifest.PoolerLogins(logins.Accepted(r.Password.Phase)))
+		}
 	}
 	return nil
 }

@@ -2,7 +2,9 @@ package helper
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -28,16 +30,25 @@ func LoginOf(env map[string]string) Login {
 const postgresPort = 5432
 
 // Postgres connects to the server in a process, which sees a client at 127.0.0.1. The connection ends with ctx.
+//
+// If all connections are taken, it takes one of those for replication. Such a session speaks SQL too, but only with
+// PgConn.Exec.
 func Postgres(ctx context.Context, agents Agents, p *api.Process, login Login) (*pgconn.PgConn, error) {
+	const tooManyConnections = "53300"
 	cfg, err := pgconn.ParseConfig(fmt.Sprintf("host=127.0.0.1 port=%d user=none sslmode=disable", postgresPort))
 	if err != nil {
 		return nil, fmt.Errorf("connect to process %s: %w", p.ID, err)
 	}
 	cfg.User, cfg.Password, cfg.Database = login.User, login.Password, login.Database
-	cfg.RuntimeParams = map[string]string{"application_name": "slipway"}
+	cfg.RuntimeParams = map[string]string{"application_name": "slipway", "pg_stat_statements.track": "none"}
 	maps.Copy(cfg.RuntimeParams, login.Parameters)
 	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) { return Dial(ctx, agents, p, postgresPort) }
-	return pgconn.ConnectConfig(ctx, cfg)
+	conn, err := pgconn.ConnectConfig(ctx, cfg)
+	if full, ok := errors.AsType[*pgconn.PgError](err); ok && full.Code == tooManyConnections {
+		cfg.RuntimeParams["replication"] = cmp.Or(cfg.RuntimeParams["replication"], "database")
+		return pgconn.ConnectConfig(ctx, cfg)
+	}
+	return conn, err
 }
 
 // Dial connects to a TCP port of a process. The connection ends with ctx. If the port refuses it, the first read or

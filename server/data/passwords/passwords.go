@@ -140,6 +140,9 @@ func (k *keeper) tell(ctx context.Context, r *api.VolumeRecord, p *api.Process, 
 		return nil
 	}
 	err := Tell(ctx, k.Agents, r, p, logins)
+	if err == nil && r.Password.Phase == api.PasswordEnding {
+		return k.tellStandbys(ctx, r, p, logins)
+	}
 	_, refused := errors.AsType[*helper.ExitError](err)
 	unchanged := r.Password.Number == 1 && r.Password.Phase == api.PasswordFailed // it has only ever had one
 	if err == nil || refused && unchanged {
@@ -148,6 +151,22 @@ func (k *keeper) tell(ctx context.Context, r *api.VolumeRecord, p *api.Process, 
 		k.mu.Unlock()
 	}
 	return err
+}
+
+// tellStandbys ends the sessions that have the old password on the standbys of a primary that has forgotten it. One
+// that no client is led to does not hold the change up.
+func (k *keeper) tellStandbys(ctx context.Context, r *api.VolumeRecord, p *api.Process, logins *api.Logins) error {
+	v := k.Store.View()
+	for _, s := range v.Usable(r) {
+		standby, _ := v.Process(s.Process)
+		if err := Tell(ctx, k.Agents, r, standby, logins); err != nil && s.Status == api.StandbySync {
+			return fmt.Errorf("the standby on node %s: %w", s.NodeName, err)
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.told[r.ID] = due(r, p)
+	return nil
 }
 
 // Tell makes the server in a process of a resource accept the logins of the present phase, and no others.

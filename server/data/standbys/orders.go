@@ -14,11 +14,14 @@ import (
 	"slipway/api"
 	"slipway/server/data/helper"
 	"slipway/server/steps/standbys"
+	"slipway/server/term"
 )
 
 // askMax limits a question to a server, and orderMax any other order. That may wait for a checkpoint, or for replay.
+// A write is not given up when it is late, because its session would stay on a stalled disk, and the next one too.
 const (
 	askMax   = 3 * time.Second
+	hangMax  = time.Minute
 	orderMax = 10 * time.Minute
 )
 
@@ -28,7 +31,13 @@ type copies struct {
 	// life ends the sessions. These stay open between questions, so that a server with too many clients still answers.
 	life     context.Context
 	mu       sync.Mutex
-	sessions map[api.ProcessID]session
+	sessions map[sessionKey]session
+}
+
+// sessionKey names a session. Writes have their own, for they may hang.
+type sessionKey struct {
+	process api.ProcessID
+	writes  bool
 }
 
 type session struct {
@@ -47,13 +56,17 @@ func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer
 		a, err = c.poll(ctx, o)
 	case standbys.Listen:
 		var rows [][][]byte
-		rows, err = c.ask(ctx, o.Process, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'")
+		rows, err = c.ask(ctx, o, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'")
 		a.Streams = len(rows) > 0
+	case standbys.Write:
+		a.Fault, err = c.write(ctx, o)
 	case standbys.Join:
 		var login bytes.Buffer
 		if err = helper.Shell(ctx, c.cfg.Agents, o.Primary, script("invite", o), nil, &login); err == nil {
 			err = helper.Shell(ctx, c.cfg.Agents, o.Process, script("join", o), &login, nil)
 		}
+		exit, exited := errors.AsType[*helper.ExitError](err)
+		a.Unfit = exited && exit.Code == exitUnfit
 	default:
 		a, err = c.run(ctx, o)
 	}
@@ -70,6 +83,9 @@ var functions = map[standbys.Kind]string{
 	standbys.Follow:     "follow && timeline",
 	standbys.Fence:      "fence && timeline",
 	standbys.Checkpoint: "sql -c CHECKPOINT",
+	standbys.Examine:    "examine",
+	standbys.Slots:      "slots",
+	standbys.Inherit:    "inherit",
 }
 
 // run carries out an order with a script. What that writes ends with the timeline of the copy, if it is known.
@@ -83,6 +99,13 @@ func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, 
 			return standbys.Answer{}, fmt.Errorf("read the position of the standby: %w", err)
 		}
 		return a, nil
+	case err == nil && o.Kind == standbys.Examine:
+		if _, err := fmt.Fscan(&out, &a.Fault, &a.Busy, &a.Cramped); err != nil {
+			return standbys.Answer{}, fmt.Errorf("read what the standby has found: %w", err)
+		}
+		return a, nil
+	case err == nil && o.Kind == standbys.Slots:
+		numbers = []any{&a.Slots}
 	case err == nil:
 	case ok && exit.Code == exitNewer:
 		numbers, err = []any{&a.Newer, &a.Timeline}, errors.New("it has newer roles")
@@ -101,15 +124,19 @@ func (c *copies) run(ctx context.Context, o standbys.Order) (a standbys.Answer, 
 const pollQuery = `SELECT substr(application_name, 9), coalesce(flush_lsn - '0/0', 0), sync_priority > 0,
 	coalesce(replay_lsn - '0/0', 0)
 FROM pg_stat_replication WHERE usename = 'slipway_standby' AND application_name ~ '^slipway_[0-9]{1,9}$';
-SELECT current_setting('synchronous_standby_names'), pg_current_wal_flush_lsn() - '0/0'`
+SELECT current_setting('synchronous_standby_names'), pg_current_wal_flush_lsn() - '0/0',
+	current_setting('wal_level') = 'logical' AND current_setting('server_version_num')::int >= 160000,
+	(SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT temporary)`
 
 func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer, err error) {
-	rows, err := c.ask(ctx, o.Process, pollQuery)
+	rows, err := c.ask(ctx, o, pollQuery)
 	for i, row := range rows {
 		position, garbled := strconv.ParseUint(string(row[1]), 10, 64)
 		err = errors.Join(err, garbled)
 		if i == len(rows)-1 {
 			a.Obeys, a.Position = string(row[0]) == waitsFor(o), standbys.Position(position)
+			a.Logical = string(row[2]) == "t"
+			a.Slots, _ = strconv.Atoi(string(row[3])) // without it, a switch still copies them
 			break
 		}
 		number, garbled := strconv.ParseInt(string(row[0]), 10, 32)
@@ -123,11 +150,45 @@ func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer,
 	return a, err
 }
 
-// ask returns the rows of the statements of a query.
-func (c *copies) ask(ctx context.Context, p *api.Process, query string) (rows [][][]byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askMax)
+// writeQuery writes a block to the disk, as a table does that grows. Clones and rewinds leave out a file of that name.
+const writeQuery = `COPY (SELECT WHERE false) TO PROGRAM ` +
+	`'dd if=/dev/urandom of=pgsql_tmp.slipway.$$ bs=8k count=1 conv=fsync 2>/dev/null; ` +
+	`code=$?; rm -f pgsql_tmp.slipway.$$; exit $code'`
+
+// commitQuery commits, and returns where the WAL ended before. It does so only if some WAL is not on the disk yet, so
+// an idle database adds nothing to its archive.
+const commitQuery = `SELECT pg_current_wal_insert_lsn() - '0/0', txid_current()
+WHERE pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()`
+
+// write returns when the primary has written a block, and the WAL that it has now.
+func (c *copies) write(ctx context.Context, o standbys.Order) (standbys.Fault, error) {
+	const programFailed, flushEvery = "38000", 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, hangMax)
 	defer cancel()
-	s, err := c.session(ctx, p)
+	rows, err := c.ask(ctx, o, writeQuery+";"+commitQuery)
+	if failed, ok := errors.AsType[*pgconn.PgError](err); ok && failed.Code == programFailed {
+		return standbys.Unwritable, nil
+	}
+	if err != nil || len(rows) == 0 {
+		return standbys.NoFault, err
+	}
+	goal, err := strconv.ParseUint(string(rows[0][0]), 10, 64)
+	for err == nil && len(rows) > 0 {
+		term.Sleep(ctx, flushEvery) // the question fails if ctx has ended
+		rows, err = c.ask(ctx, o, fmt.Sprint("SELECT 1 WHERE pg_current_wal_flush_lsn() - '0/0' < ", goal))
+	}
+	return standbys.NoFault, err
+}
+
+// ask returns the rows of the statements of a query.
+func (c *copies) ask(ctx context.Context, o standbys.Order, query string) (rows [][][]byte, err error) {
+	key, limit := sessionKey{o.Process.ID, o.Kind == standbys.Write}, askMax
+	if key.writes {
+		limit = hangMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	s, err := c.session(ctx, key, o.Process)
 	if err != nil {
 		return nil, err
 	}
@@ -139,15 +200,15 @@ func (c *copies) ask(ctx context.Context, p *api.Process, query string) (rows []
 	for _, r := range results {
 		rows = append(rows, r.Rows...)
 	}
-	c.keep(p.ID, s)
+	c.keep(key, s)
 	return rows, nil
 }
 
 // session takes the session with a process, or opens one.
-func (c *copies) session(ctx context.Context, p *api.Process) (session, error) {
+func (c *copies) session(ctx context.Context, key sessionKey, p *api.Process) (session, error) {
 	c.mu.Lock()
-	s, open := c.sessions[p.ID]
-	delete(c.sessions, p.ID)
+	s, open := c.sessions[key]
+	delete(c.sessions, key)
 	c.mu.Unlock()
 	if open {
 		return s, nil
@@ -161,7 +222,7 @@ func (c *copies) session(ctx context.Context, p *api.Process) (session, error) {
 		return s, err
 	}
 	login := helper.LoginOf(secrets.Services[p.Service].Env)
-	login.Parameters = map[string]string{"role": "none", "statement_timeout": "0"}
+	login.Parameters = map[string]string{"role": "none", "statement_timeout": "0", "synchronous_commit": "local"}
 	life, end := context.WithCancel(c.life)
 	defer context.AfterFunc(ctx, end)()
 	conn, err := helper.Postgres(life, c.cfg.Agents, p, login)
@@ -172,15 +233,15 @@ func (c *copies) session(ctx context.Context, p *api.Process) (session, error) {
 }
 
 // keep keeps a session for the next question, and ends those of processes that have ended.
-func (c *copies) keep(id api.ProcessID, s session) {
+func (c *copies) keep(key sessionKey, s session) {
 	v := c.cfg.Store.View()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for other, open := range c.sessions {
-		if p, ok := v.Process(other); other == id || !ok || !p.Live() {
+		if p, ok := v.Process(other.process); other == key || !ok || !p.Live() {
 			open.end()
 			delete(c.sessions, other)
 		}
 	}
-	c.sessions[id] = s
+	c.sessions[key] = s
 }

@@ -72,7 +72,7 @@ func (d *database) run(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var watch standbys.Watch
-	c := &copies{cfg: d.Config, life: ctx, sessions: map[api.ProcessID]session{}}
+	c := &copies{cfg: d.Config, life: ctx, sessions: map[sessionKey]session{}}
 	answers, changed := make(chan answered), term.Changes(ctx, d.Store, lookEvery, &orders)
 	for ctx.Err() == nil {
 		var next standbys.Decision
@@ -118,9 +118,9 @@ func (d *database) carryOut(ctx context.Context, c *copies, o standbys.Order) st
 		a = c.carryOut(ctx, o)
 		return nil
 	})
-	if o.Kind != standbys.Poll || a.Problem != "" {
+	if o.Kind != standbys.Poll && o.Kind != standbys.Write || a.Problem != "" || a.Fault != standbys.NoFault {
 		d.Log.Debug("order answered", "app", d.app, "process", o.Process.ID, "order", o.Kind, "revision", o.Revision,
-			"took", time.Since(began), "position", a.Position, "problem", a.Problem)
+			"took", time.Since(began), "position", a.Position, "fault", a.Fault, "problem", a.Problem)
 	}
 	return a
 }

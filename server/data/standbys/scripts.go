@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"slipway/api"
 	"slipway/server/steps/standbys"
@@ -16,6 +17,10 @@ var (
 	commonScript string
 	//go:embed scripts/role.sh
 	roleScript string
+	//go:embed scripts/examine.sh
+	examineScript string
+	//go:embed scripts/inherit.sh
+	inheritScript string
 	//go:embed scripts/standby.sh
 	standbyScript string
 )
@@ -24,6 +29,7 @@ var (
 const (
 	exitNewer      = 67 // its copy has a newer revision; the script writes that, and its timeline
 	exitWasStandby = 68 // it is for a primary that has become a standby; the script writes its timeline
+	exitUnfit      = 69 // no standby can copy the primary
 )
 
 // Command returns the command of a standby, from that of its primary.
@@ -34,17 +40,18 @@ func Command(status api.StandbyStatus, server []string) []string {
 	return slices.Concat([]string{"sh", "-c", commonScript + standbyScript, "standby", string(status)}, server)
 }
 
-// script returns the script that calls a function of role.sh for an order.
+// script returns the script that calls a function for an order.
 func script(function string, o standbys.Order) string {
 	first, primary := "", ""
-	if !o.Safe && len(o.Sync) > 0 {
+	if !o.Safe && (len(o.Sync) > 0 || o.Strict) {
 		first = "yes"
 	}
 	if o.Primary != nil {
 		primary = o.Primary.Observed.Addr
 	}
-	return fmt.Sprintf("%s%srevision=%d first=%s safe=%t primary=%s settings=%s\n%s", commonScript, roleScript, o.Revision,
-		first, o.Safe, quote(primary), quote(settings(o)), function)
+	return fmt.Sprintf("%s%s%s%swrite=%s within=%d\nrevision=%d first=%s safe=%t primary=%s settings=%s\n%s", commonScript,
+		roleScript, examineScript, inheritScript, quote(writeQuery), standbys.WriteMax/time.Second, o.Revision, first, o.Safe,
+		quote(primary), quote(settings(o)), function)
 }
 
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
@@ -53,9 +60,9 @@ func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\'
 const namePrefix = "slipway_"
 
 // waitsFor returns the value of synchronous_standby_names. A standby has one that nobody matches, so that it
-// acknowledges nothing alone in the moment after its promotion.
+// acknowledges nothing alone in the moment after its promotion. So has a strict primary without standbys.
 func waitsFor(o standbys.Order) string {
-	if o.Standby != 0 {
+	if o.Standby != 0 || o.Strict && len(o.Sync) == 0 {
 		return namePrefix + "nobody"
 	}
 	var names []string
@@ -68,9 +75,12 @@ func waitsFor(o standbys.Order) string {
 	return "ANY 1 (" + strings.Join(names, ", ") + ")"
 }
 
+// primaryMark tells the settings of a strict primary from those of a standby; see refuse_primary.
+const primaryMark = "# primary"
+
 // settings returns the settings that an order gives a copy.
 //
-// There are no replication slots. A standby has none after a failover, and one of a dead standby would fill the disk.
+// Standbys have no slots on the primary. The next one would lack them, and that of a dead standby would fill the disk.
 // Each copy keeps some WAL instead, and a standby that needs more is cloned anew.
 func settings(o standbys.Order) string {
 	source := ""
@@ -81,6 +91,12 @@ func settings(o standbys.Order) string {
 	}
 	text := fmt.Sprintf("slipway.revision = '%d'\nsynchronous_standby_names = '%s'\nprimary_conninfo = '%s'\n", o.Revision,
 		waitsFor(o), source)
+	if o.Standby == 0 {
+		text += primaryMark + "\n"
+	}
+	if o.Refusing {
+		text += "default_transaction_read_only = on\n"
+	}
 	if o.Alone {
 		return text
 	}

@@ -2,6 +2,8 @@ package operations
 
 import (
 	"fmt"
+	"net/netip"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -136,16 +138,63 @@ func (p *pass) fail(r *api.VolumeRecord, why string, reason api.Reason) {
 	p.add(state.EndRestore{App: r.App, Volume: r.ID, Generation: r.Restore.Into.Number, Failure: why, Reason: reason})
 }
 
-// settle ends an operation whose data are in use, when only new copies serve them.
+// settle ends an operation whose data are in use, when only new copies serve them. A database that does not
+// answer goes back to the data of before.
 func (p *pass) settle(r *api.VolumeRecord) {
 	id, since := state.Unsettled(r)
 	cmd := state.SettleData{App: r.App, Volume: r.ID, Operation: id}
 	if p.v.Unwanted(r) || p.v.Serves(r, func(q *api.Process) bool { return q.Ready }) && !onOldData(p.v, r) {
 		p.add(cmd)
-	} else if p.reached(p.in.Since(since).Add(api.StartMax)) {
-		cmd.Late = true
+		return
+	}
+	cmd.Late = p.reached(p.in.Since(since).Add(api.StartMax))
+	if p.v.DataBefore(r) != nil {
+		cmd.Back = p.hopeless(r, cmd.Late)
+	}
+	if cmd.Late || cmd.Back != "" {
 		p.add(cmd)
 	}
+}
+
+// A database on new data is given up after crashesMax crashes, or when it has listened only inside its container for
+// insideMax. The entrypoints of some images start it like that first.
+const (
+	crashesMax = 3
+	insideMax  = 30 * time.Second
+)
+
+// hopeless returns why a database will not answer on the generation in use; "" if it still may.
+func (p *pass) hopeless(r *api.VolumeRecord, late bool) (why string) {
+	crashes := 0
+	for q, spec := range p.v.ProcessesAt(r) {
+		switch {
+		case q.Kind != api.KindService || q.Generation != r.Current.Number:
+		case state.Crashed(q):
+			if crashes++; crashes == crashesMax {
+				return "it does not start on the new data: " + state.LastWords(q)
+			}
+		case q.Live() && listensInside(q, spec.Port.Number) && p.reached(q.Observed.Started.Add(insideMax)):
+			return "its clients cannot reach it, because it listens only inside its container; use another image"
+		}
+	}
+	if late {
+		return fmt.Sprintf("it has not answered on the new data for %s", api.StartMax)
+	}
+	return ""
+}
+
+// listensInside reports whether a process that fails its check has a port open, but only on loopback addresses.
+func listensInside(q *api.Process, port int) (inside bool) {
+	for _, socket := range q.Observed.Sockets.All() {
+		at, err := netip.ParseAddrPort(strings.TrimPrefix(socket, "tcp "))
+		if err != nil || int(at.Port()) != port {
+			continue
+		}
+		if inside = at.Addr().IsLoopback(); !inside {
+			return false
+		}
+	}
+	return inside
 }
 
 // onOldData reports whether a copy still runs on a generation that was replaced.

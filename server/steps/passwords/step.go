@@ -58,7 +58,7 @@ func Step(v *state.View, r *api.VolumeRecord, f Facts) (cmds []state.Command) {
 	case f.Now.Before(change.Since.Add(margin)):
 	default:
 		old := holders(v, r, f.Uses)
-		cmds, move.Message = restarts(v, old), awaited(old)
+		cmds, move.Message = restarts(v, firstOf(v, old)), awaited(old)
 		if len(old) == 0 {
 			move.To = api.PasswordEnding
 		}
@@ -80,6 +80,18 @@ func holders(v *state.View, r *api.VolumeRecord, uses func(*api.Process) bool) (
 				old = append(old, p)
 			}
 		}
+	}
+	return old
+}
+
+// firstOf returns the holders that restart now. Poolers go before the others, which could not log in to the old ones.
+func firstOf(v *state.View, old []*api.Process) []*api.Process {
+	poolers := slices.DeleteFunc(slices.Clone(old), func(p *api.Process) bool {
+		spec, ok := v.Spec(p.Release, p.Service)
+		return !ok || spec.PoolerOf == ""
+	})
+	if len(poolers) > 0 {
+		return poolers
 	}
 	return old
 }

@@ -79,10 +79,10 @@ func (p *pass) rest() state.Command {
 }
 
 // repair clones a standby anew that cannot follow: the primary no longer has the WAL that it needs, it has gone another
-// way, or its data are damaged.
+// way, or its data are damaged. It clones one at a time, for what has harmed one may harm all.
 func (p *pass) repair() state.Command {
 	primary, serves := p.v.Serving(p.r)
-	if !serves || !p.fresh() {
+	if !serves || !p.fresh() || slices.ContainsFunc(p.r.Standbys, p.clones) {
 		return nil
 	}
 	for i := range p.r.Standbys {
@@ -112,6 +112,12 @@ func (p *pass) repair() state.Command {
 		}
 	}
 	return nil
+}
+
+// clones reports whether a standby is being cloned now.
+func (p *pass) clones(s api.Standby) bool {
+	q, _ := p.v.StandbyProcess(&s)
+	return s.Status == api.StandbyCloning && q != nil && q.Live()
 }
 
 // unfit returns why a standby should be on another node; "" if it may stay.

@@ -88,3 +88,22 @@ func (p *pass) replaced() bool {
 	}
 	return p.superseded()
 }
+
+// adopt makes the standby with the newest data the primary again, when that loses nothing: every other copy has told
+// its timeline, and the primary has acknowledged nothing alone. Otherwise a person decides.
+func (p *pass) adopt() state.Command {
+	newest := p.r.Newest()
+	if newest == nil || p.timelineOf(newest) == 0 || !p.x.Safe || p.r.Restoring() || p.v.Format() < state.FormatForgotten {
+		return nil
+	}
+	_, heard := p.timelines[p.x.Primary]
+	for i := range p.r.Standbys {
+		s := &p.r.Standbys[i]
+		_, told := p.timelines[s.Process]
+		heard = heard && (told || p.timelineOf(s) != 0)
+	}
+	if n, known := p.v.Node(newest.Node); !heard || !known || !n.Eligible() {
+		return nil
+	}
+	return state.RevertVolume{App: p.r.App, Volume: p.r.ID, Generation: newest.Number}
+}

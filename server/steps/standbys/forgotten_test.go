@@ -97,6 +97,7 @@ func TestWhichCopyHasTheNewestData(t *testing.T) {
 	follows := func(timeline uint64) Answer { return Answer{Problem: "newer roles", Newer: 99, Timeline: timeline} }
 	demoted := Answer{Problem: api.ProblemForgotten, WasStandby: true, Timeline: 2}
 	lose := func(r *restored) { r.must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown}) }
+	alone := func(r *restored) { r.must(state.DoubtStandbys{Database: r.database()}) }
 	end := func(r *restored) {
 		r.report(3, api.ProcessStatus{State: api.StateExited, ExitCode: api.ExitWasPrimary, Finished: noon,
 			Lines: api.TextsOf([]string{"error: these data are those of a primary of timeline 2, which the servers have forgotten"})})
@@ -105,13 +106,16 @@ func TestWhichCopyHasTheNewestData(t *testing.T) {
 	for name, c := range map[string]struct {
 		before  func(*restored)
 		answers answers
-		want    int32
+		// want is the newest, or its negative if the rack must adopt it.
+		want int32
 	}{
-		"the old primary follows the new one":     {nil, answers{"p1": demoted, "p2": led(2), "p3": follows(2)}, 2},
-		"the old primary was away since":          {nil, answers{"p1": leads(1), "p2": led(2), "p3": follows(2)}, 2},
+		"the old primary follows the new one":     {nil, answers{"p1": demoted, "p2": led(2), "p3": follows(2)}, -2},
+		"the old primary was away since":          {nil, answers{"p1": leads(1), "p2": led(2), "p3": follows(2)}, -2},
+		"the old primary has gone on alone":       {alone, answers{"p1": leads(1), "p2": led(2), "p3": follows(2)}, 2},
+		"a third copy is away":                    {nil, answers{"p1": demoted, "p2": led(2)}, 2},
 		"the old primary is lost":                 {lose, answers{"p2": led(2), "p3": follows(2)}, 2},
-		"the new primary has restarted":           {end, answers{"p1": demoted, "p2": follows(2)}, 3},
-		"there were two failovers":                {nil, answers{"p1": demoted, "p2": led(2), "p3": led(3)}, 3},
+		"the new primary has restarted":           {end, answers{"p1": demoted, "p2": follows(2)}, -3},
+		"there were two failovers":                {nil, answers{"p1": demoted, "p2": led(2), "p3": led(3)}, -3},
 		"the last of two primaries is away":       {nil, answers{"p1": demoted, "p2": led(2), "p3": follows(3)}, unknown},
 		"the new primary is away":                 {nil, answers{"p1": demoted, "p3": follows(2)}, unknown},
 		"only a standby knows of the new primary": {nil, answers{"p1": leads(1), "p3": follows(2)}, unknown},
@@ -129,12 +133,14 @@ func TestWhichCopyHasTheNewestData(t *testing.T) {
 			r.run(c.answers)
 			got, f := int32(none), r.View().ForgottenOf(r.record())
 			switch {
+			case r.record().Current.Number != 1:
+				got = -r.record().Current.Number
 			case f != nil && f.Newest != nil:
 				got = f.Newest.Number
 			case f != nil:
 				got = unknown
 			}
-			if got != c.want || r.record().Current.Number != 1 || f != nil && r.View().CopiesOf(r.record()).Safe {
+			if got != c.want || f != nil && r.View().CopiesOf(r.record()).Safe {
 				t.Errorf("the newest is %d, want %d: %+v, with %+v", got, c.want, r.record(), r.record().Replication)
 			}
 		})

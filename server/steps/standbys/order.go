@@ -1,6 +1,10 @@
 package standbys
 
-import "slipway/api"
+import (
+	"time"
+
+	"slipway/api"
+)
 
 // Kind says what an order does.
 type Kind string
@@ -24,6 +28,40 @@ const (
 	Reach Kind = "reach"
 	// Checkpoint lets the primary write its buffers, so that it stops quickly.
 	Checkpoint Kind = "checkpoint"
+	// Write lets the primary put a few bytes on its disk, and the WAL that it has so far.
+	Write Kind = "write"
+	// Examine lets a standby write to its own disk, and then connect to Primary and have that write.
+	Examine Kind = "examine"
+	// Slots lets a standby keep a copy of each logical replication slot of Primary.
+	Slots Kind = "slots"
+	// Inherit gives a standby what no WAL brings: the slots of Primary, its pg_hba.conf and its ALTER SYSTEM.
+	Inherit Kind = "inherit"
+)
+
+// again returns the wait after an order of a kind has failed.
+func (k Kind) again() time.Duration {
+	switch k {
+	case Write, Examine, Join:
+		return writeEvery
+	case Slots:
+		return slotsEvery
+	}
+	return orderAgain
+}
+
+// WriteMax is how long a write may take, with its connection.
+const WriteMax = 5 * time.Second
+
+// Fault is what keeps a primary from serving.
+type Fault int
+
+// The faults of a primary.
+const (
+	NoFault Fault = iota
+	// Silent means that it takes no connection, or does not end a write, within WriteMax.
+	Silent
+	// Unwritable means that its disk refuses a write.
+	Unwritable
 )
 
 // Order is something that a copy must do or tell.
@@ -35,10 +73,13 @@ type Order struct {
 	Standby int32
 	Primary *api.Process
 	// Sync are the standbys that may acknowledge commits; none means that the primary waits for nobody. Safe means that it
-	// has waited for standbys before. Alone means that the database has no standbys to keep WAL for.
+	// has waited for standbys before; for Join, that another standby has every commit. Alone means that the
+	// database has no standbys to keep WAL for.
 	Sync  []int32
 	Safe  bool
 	Alone bool
+	// Strict and Refusing are as in api.Replication. A strict primary without Sync waits for ever.
+	Strict, Refusing bool
 }
 
 // Position is a position in the WAL.
@@ -61,6 +102,15 @@ type Answer struct {
 	Senders []Sender
 	// Streams means that a standby is connected to a primary.
 	Streams bool
+	// Fault is that of the primary, for Write and Examine. Busy means that it has sent much WAL meanwhile. Cramped means
+	// that the disk of the standby has no room for a primary.
+	Fault         Fault
+	Busy, Cramped bool
+	// Logical means that the primary can have logical slots that a standby can copy. Slots is how many the copy has.
+	Logical bool
+	Slots   int
+	// Unfit means that a Join has failed because no standby can copy this primary.
+	Unfit bool
 }
 
 // Sender is the connection of a primary to a standby.

@@ -15,6 +15,8 @@ const (
 	pollSoon  = 25 * time.Millisecond
 	// orderAgain is the wait after an order has failed.
 	orderAgain = 500 * time.Millisecond
+	// slotsEvery is the time between two copies of the logical slots.
+	slotsEvery = 5 * time.Second
 	// unreachedMax is how long a primary that has served may be silent. startMax is that for one that has not yet.
 	unreachedMax = 5 * time.Second
 	startMax     = 30 * time.Second
@@ -51,13 +53,16 @@ func (w *Watch) Step(v *state.View, r *api.VolumeRecord, in steps.Input) Decisio
 		p.release = v.TargetRelease(a)
 		p.spec, _ = v.Spec(p.release, r.Service)
 	}
+	if p.x == nil && p.strict() && v.Leading(r) != nil {
+		return Decision{Command: state.SetStrict{Database: p.db, Strict: true}}
+	}
 	if p.x == nil {
 		return Decision{Command: p.add()}
 	}
 	w.begin(v, p.x, in.Now)
 	rules := []func() state.Command{
-		p.recall, p.doubt, p.failOver, p.confirm, p.leave, p.enter, p.giveUpMove, p.start, p.rest, p.repair, p.drop, p.add,
-		p.renew, p.plan, p.note,
+		p.recall, p.adopt, p.doubt, p.failOver, p.tend, p.bind, p.confirm, p.leave, p.enter, p.giveUpMove, p.start, p.rest,
+		p.repair, p.drop, p.add, p.renew, p.plan, p.note,
 	}
 	if r.Switching() {
 		rules = []func() state.Command{p.recall, p.doubt, p.promote, p.abort, p.giveUpMove, p.start}
@@ -109,7 +114,7 @@ func (p *pass) send(o Order, every time.Duration) {
 		return
 	case c.revision != o.Revision:
 	case c.answer.Problem != "":
-		if !p.over(c.answered, orderAgain) {
+		if !p.over(c.answered, o.Kind.again()) {
 			return
 		}
 	case every == 0 || !p.over(c.answered, every):
@@ -129,8 +134,14 @@ func (p *pass) instruct() {
 	if !up {
 		return
 	}
-	o := Order{Kind: Lead, Process: primary, Sync: p.sync(), Safe: p.x.Safe, Alone: len(p.r.Standbys) == 0}
+	o := Order{
+		Kind: Lead, Process: primary, Sync: p.sync(), Safe: p.x.Safe, Alone: len(p.r.Standbys) == 0 && !p.x.Strict,
+		Strict: p.x.Strict, Refusing: p.x.Refusing,
+	}
 	p.send(o, 0)
+	if _, watched := p.watched(); watched {
+		p.send(Order{Kind: Write, Process: primary}, writeEvery)
+	}
 	switch c, led := p.done(primary.ID, Lead, p.x.Revision); {
 	case !led:
 	case p.x.Confirmed != p.x.Revision && p.in.Now.Sub(c.answered) < unreachedMax:
@@ -140,17 +151,24 @@ func (p *pass) instruct() {
 		o.Kind = Poll
 		p.send(o, pollEvery)
 	}
+	p.instructStandbys(primary)
+}
+
+func (p *pass) instructStandbys(primary *api.Process) {
 	for i := range p.r.Standbys {
 		s := &p.r.Standbys[i]
 		switch q, up := p.v.StandbyProcess(s); {
 		case up:
 			p.send(Order{Kind: Follow, Process: q, Standby: s.Number, Primary: primary}, 0)
+			if copied, asked := p.slots[q.ID]; s.Counts() && p.polled.Logical && (!asked || copied+p.polled.Slots > 0) {
+				p.send(Order{Kind: Slots, Process: q, Standby: s.Number, Primary: primary}, slotsEvery)
+			}
 			if s.Status == api.StandbyBehind && p.over(p.progressOf(s.Number, p.in.Now).moved, unreachedMax) {
 				p.send(Order{Kind: Reach, Process: q, Standby: s.Number, Primary: primary}, unreachedMax)
 			}
 		case q != nil && s.Joining() && !primary.Held && q.Desired == api.DesiredRun && q.Observed.State == api.StateRunning:
 			if c := p.calls[callKey{q.ID, Join}]; c == nil || c.answer.Problem != "" { // once: it goes on by itself
-				p.send(Order{Kind: Join, Process: q, Standby: s.Number, Primary: primary}, 0)
+				p.send(Order{Kind: Join, Process: q, Standby: s.Number, Primary: primary, Safe: p.x.Safe}, 0)
 			}
 		}
 	}
@@ -190,10 +208,11 @@ func (p *pass) note() state.Command {
 			continue
 		}
 		var reason api.Reason
+		unfit := false
 		problem, at := "", p.progressOf(s.Number, p.in.Now)
 		for _, kind := range []Kind{Join, Follow} {
 			if c, ok := p.last(s.Process, kind, p.x.Revision); ok && c.answer.Problem != "" {
-				problem = c.answer.Problem
+				problem, unfit = c.answer.Problem, c.answer.Unfit
 				if c.answer.WasPrimary {
 					reason = p.v.Stated(api.ReasonWasPrimary)
 				}
@@ -202,7 +221,8 @@ func (p *pass) note() state.Command {
 		if s.Status == api.StandbySync && !at.goalAt.IsZero() && p.in.Now.Sub(at.goalAt) > lagMax {
 			problem = "it is more than " + lagMax.String() + " behind"
 		}
-		if problem != "" && s.Problem == "" || problem == "" && s.Problem != "" && p.inStep(&s) {
+		if problem != "" && s.Problem == "" || unfit && problem != s.Problem ||
+			problem == "" && s.Problem != "" && p.inStep(&s) {
 			return state.NoteStandby{Database: p.db, Standby: s.Number, Problem: problem, Reason: reason}
 		}
 	}

@@ -21,6 +21,8 @@ const (
 	replayMax = 2 * time.Minute
 	// checkpointFor is how long a checkpoint keeps the stop of a primary short.
 	checkpointFor = 5 * time.Second
+	// inheritedFor is how long a planned switch may wait for that after the standby has got the slots and settings.
+	inheritedFor = time.Minute
 )
 
 // failOver begins a failover if the primary is gone and that loses nothing.
@@ -90,6 +92,11 @@ func (p *pass) plan() state.Command {
 		return state.ClaimData{App: p.r.App, Volume: p.r.ID}
 	}
 	if reason == "" || i < 0 || !p.over(p.x.Aborted, switchMax) {
+		return nil
+	}
+	heir, _ := p.v.StandbyProcess(&p.r.Standbys[i])
+	if c, ok := p.last(heir.ID, Inherit, p.x.Revision); !ok || p.in.Now.Sub(c.answered) > inheritedFor {
+		p.send(Order{Kind: Inherit, Process: heir, Standby: p.r.Standbys[i].Number, Primary: primary}, inheritedFor)
 		return nil
 	}
 	if c, ok := p.last(primary.ID, Checkpoint, p.x.Revision); !ok || p.in.Now.Sub(c.answered) > checkpointFor {
@@ -198,7 +205,7 @@ func (p *pass) merit(s *api.Standby) int {
 	switch n, _ := p.v.Node(s.Node); {
 	case s.Number == p.x.Switch.To:
 		return 2
-	case n.Eligible() && p.outdated(q) == "":
+	case n.Eligible() && p.outdated(q) == "" && !p.findings[s.Number].answer.Cramped:
 		return 1
 	}
 	return 0

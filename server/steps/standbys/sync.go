@@ -76,7 +76,7 @@ func (p *pass) leave() state.Command {
 	for _, s := range p.r.Standbys {
 		reason := ""
 		switch n, known := p.v.Node(s.Node); {
-		case s.Status != api.StandbySync:
+		case s.Status != api.StandbySync, p.awaited(&s):
 		case !known:
 			reason = "its node was removed"
 		case p.wasPrimary(&s) && !p.overtaken(p.timelineOf(&s)):

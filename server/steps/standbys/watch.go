@@ -14,6 +14,8 @@ type Watch struct {
 	calls map[callKey]*call
 	// timelines has what processes have answered as Answer.Timeline.
 	timelines map[api.ProcessID]timeline
+	// slots has how many slots each standby has copied.
+	slots map[api.ProcessID]int
 	// primary is the process that the rest is about. reached is when it last answered a poll, or else when the leader
 	// began to wait for that.
 	primary api.ProcessID
@@ -25,6 +27,9 @@ type Watch struct {
 	// standbys than those of the revision, or on none.
 	mark   Position
 	marked uint64
+	// accompanied is when a standby was last known to take the commits of the primary, or about to.
+	accompanied time.Time
+	condition
 }
 
 // timeline is that of a copy. followed means that it is a standby, so another copy has led on it.
@@ -72,6 +77,12 @@ func (w *Watch) Answered(o Order, a Answer, now time.Time) {
 	}
 	if o.Kind == Reach && a.Problem != "" { // it is the network, not its data
 		w.progressOf(o.Standby, now).moved = now
+	}
+	if o.Kind == Slots && a.Problem == "" {
+		w.slots[o.Process.ID] = a.Slots
+	}
+	if o.Kind == Write && o.Process.ID == w.primary || o.Kind == Examine && o.Primary.ID == w.primary {
+		w.condition.take(o, c)
 	}
 	if o.Kind != Poll || o.Process.ID != w.primary || a.Problem != "" {
 		return
@@ -123,10 +134,13 @@ func (p *progress) note(s Sender, primary Position, now time.Time) {
 // begin forgets what is about processes that have ended, or about another primary.
 func (w *Watch) begin(v *state.View, x *api.Replication, now time.Time) {
 	if w.calls == nil {
-		*w = Watch{calls: map[callKey]*call{}, timelines: map[api.ProcessID]timeline{}}
+		*w = Watch{calls: map[callKey]*call{}, timelines: map[api.ProcessID]timeline{}, slots: map[api.ProcessID]int{}}
 	}
 	if w.progress == nil || w.primary != x.Primary {
-		*w = Watch{calls: w.calls, timelines: w.timelines, primary: x.Primary, reached: now, progress: map[int32]*progress{}}
+		*w = Watch{
+			calls: w.calls, timelines: w.timelines, slots: w.slots, primary: x.Primary, reached: now, accompanied: now,
+			progress: map[int32]*progress{}, condition: unknownCondition(now),
+		}
 	}
 	ended := func(id api.ProcessID) bool {
 		p, ok := v.Process(id)
@@ -134,6 +148,7 @@ func (w *Watch) begin(v *state.View, x *api.Replication, now time.Time) {
 	}
 	maps.DeleteFunc(w.calls, func(k callKey, _ *call) bool { return ended(k.process) })
 	maps.DeleteFunc(w.timelines, func(id api.ProcessID, _ timeline) bool { return ended(id) })
+	maps.DeleteFunc(w.slots, func(id api.ProcessID, _ int) bool { return ended(id) })
 }
 
 // last returns the last answer of a process to a kind of order, if that order was for a revision.

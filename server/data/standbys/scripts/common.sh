@@ -32,7 +32,7 @@ timeline() {
 refuse_primary() {
 	test -e "$data/standby.signal" && return
 	which=
-	if grep -qsE "^synchronous_standby_names = '(ANY .*)?'$" "$roles/$(ls "$roles" 2>/dev/null | tail -n 1)"; then
+	if grep -qsE "^(synchronous_standby_names = '(ANY .*)?'|# primary)$" "$roles/$(ls "$roles" 2>/dev/null | tail -n 1)"; then
 		which=" of timeline $(timeline)"
 		timeline
 	fi

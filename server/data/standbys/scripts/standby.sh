@@ -14,9 +14,27 @@ as_owner() {
 	fi
 }
 
+# clone copies the primary beside the data here, which go when the new ones are whole. If there is no room for both,
+# they go first, but only while another standby has every commit. The volume is the data directory, hence the moves.
+clone() {
+	new=$data/slipway.new
+	rm -rf "$new" || exit 1
+	aside psql -X -qAt -c IDENTIFY_SYSTEM "$source replication=true" >/dev/null || fail 'error: the primary cannot be reached'
+	if test -e "$data/PG_VERSION" &&
+		test "$(df -Pk "$data" | awk 'END { print $(NF - 2) }')" -lt "$(du -sk "$data" | awk '{ print int($1 * 1.1) }')"; then
+		test "$safe" = true || fail 'error: its disk has no space left for a new copy beside the old one; free some'
+		remove_old
+	fi
+	aside pg_basebackup -D "$new" -d "$source" --checkpoint fast --wal-method stream --no-manifest --no-password ||
+		{ rm -rf "$new"; exit 1; }
+	remove_old
+	find "$new" -mindepth 1 -maxdepth 1 -exec mv {} "$data" \; && rmdir "$new" && sync "$data" || exit 1
+}
+remove_old() { find "$data" -mindepth 1 -maxdepth 1 ! -name slipway.new -exec rm -rf {} + || exit 1; }
+
 join() {
 	until test -e /tmp/slipway-join; do aside sleep 0.1; done
-	read -r revision primary </tmp/slipway-join
+	{ read -r revision primary; read -r safe; } </tmp/slipway-join
 	PGPASSWORD=$(cut -d : -f 5 /tmp/slipway-join.pass)
 	export PGPASSWORD
 	source="host=$primary user=slipway_standby dbname=postgres connect_timeout=5 tcp_user_timeout=20000 keepalives_idle=5"
@@ -29,10 +47,7 @@ join() {
 		# another way than its successor.
 		test $code = 0 && ! grep -q 'on the same timeline' /tmp/slipway-rewind || fail 'error: it cannot be rewound'
 	else
-		# What is here goes only when the primary answers.
-		aside psql -X -qAt -c 'SELECT 1' "$source" >/dev/null || fail 'error: the primary cannot be reached'
-		rm -rf "$data"/* "$data"/.[!.]* || exit 1
-		aside pg_basebackup -D "$data" -d "$source" --checkpoint fast --wal-method stream --no-manifest --no-password || exit 1
+		clone
 	fi
 	unset PGPASSWORD
 	rm -f "$data/slipway-standby.conf"

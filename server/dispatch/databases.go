@@ -1,0 +1,44 @@
+package dispatch
+
+import (
+	"slipway/api"
+	"slipway/manifest"
+	"slipway/raftstore/state"
+)
+
+// firstSQL is what a Postgres runs before the other files of its first start.
+var firstSQL = api.File{Path: "/docker-entrypoint-initdb.d/00-slipway-role.sql", Config: "slipway:role"}
+
+// equip adds to the assignment of a resource what the rack needs to look after it. It must be the last to change the
+// command. server means that this is the command of the release.
+func equip(v *state.View, a *api.Assignment, server bool) {
+	if a.Spec.Resource == "" || v.Format() < state.FormatSickness {
+		return
+	}
+	addFile(a, firstSQL, manifest.FirstSQL(a.Env))
+	// Postgres as the first process would inherit what commands leave behind, and take the end of that for a crash.
+	a.Spec.Init = a.Spec.Init || api.CanHaveStandbys(a.Spec.Resource)
+	if !server || a.Kind != api.KindService {
+		return
+	}
+	if script := manifest.ToolsOf(a.Spec.Resource).Connections; script != "" {
+		a.Connections = []string{"sh", "-c", script}
+	}
+	a.Command = manifest.WithBinaryLog(&a.Spec, a.Command, a.Configs)
+	if manifest.HasTLS(&a.Spec) {
+		a.Command = manifest.WithStatistics(a.Command)
+	}
+}
+
+// usePoolers leads copies, timers and tasks to the poolers of their databases. Hooks and one-offs connect directly,
+// because migrations need a session of their own.
+func (o *origin) usePoolers(a *api.Assignment) {
+	if k := o.p.Kind; k != api.KindService && k != api.KindTimer && k != api.KindTask {
+		return
+	}
+	for i := range o.release.Services {
+		if database := o.release.Services[i].PoolerOf; database != "" {
+			a.Env = manifest.ThroughPooler(a.Env, database)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package standbys
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+)
+
+// examined takes steps for a minute, or until a switch begins. The primary answers polls. Its writes and what its
+// standbys find are given; a write with a Problem never reaches it.
+func (r *restored) examined(write, finding Answer) *api.Replication {
+	polled := Answer{Obeys: true, Senders: []Sender{{Standby: 2, Sync: true}, {Standby: 3, Sync: true}}}
+	for end := r.now.Add(time.Minute); r.now.Before(end) && !r.record().Switching(); r.now = r.now.Add(100 * time.Millisecond) {
+		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
+		if next.Command != nil {
+			r.must(next.Command)
+		}
+		for _, o := range next.Orders {
+			r.watch.Answered(o, map[Kind]Answer{Poll: polled, Write: write, Examine: finding}[o.Kind], r.now)
+		}
+	}
+	return r.record().Replication
+}
+
+func TestWhenASickPrimaryIsReplaced(t *testing.T) {
+	unreached := Answer{Problem: "no answer"}
+	for name, c := range map[string]struct {
+		write, finding Answer
+		replaced       bool
+		// withheld is a part of why it stays, or "-" if it is not called sick.
+		withheld string
+	}{
+		"it is well":                    {withheld: "-"},
+		"only the leader cannot get in": {write: unreached, withheld: "-"},
+		"its disk stalls":               {write: unreached, finding: Answer{Fault: Silent}, replaced: true},
+		"it is under load":              {write: unreached, finding: Answer{Fault: Silent, Busy: true}, withheld: "load"},
+		"its disk is full under load": {
+			write: Answer{Fault: Unwritable}, finding: Answer{Fault: Unwritable, Busy: true}, replaced: true,
+		},
+		"all disks are nearly full": {
+			write: Answer{Fault: Unwritable}, finding: Answer{Fault: Unwritable, Cramped: true}, withheld: "no standby has room",
+		},
+		"the standbys cannot tell": {write: Answer{Fault: Unwritable}, finding: unreached, withheld: "cannot write either"},
+	} {
+		x := newRestored(t).examined(c.write, c.finding)
+		withheld := "-"
+		if x.Sick != nil {
+			withheld = x.Sick.Withheld
+		}
+		if (x.Switch != nil) != c.replaced || !strings.Contains(withheld, c.withheld) {
+			t.Errorf("%s: the switch is %+v, and withheld because of %q", name, x.Switch, withheld)
+		}
+	}
+}
+
+// TestAnAdminReplacesASickPrimary that the rack would keep, and loses nothing by it.
+func TestAnAdminReplacesASickPrimary(t *testing.T) {
+	r := newRestored(t)
+	r.examined(Answer{Problem: "no answer"}, Answer{Fault: Silent, Busy: true})
+	r.must(state.ForceFailover{Database: r.database()})
+	if s := r.record().Replication.Switch; s == nil || s.Forced {
+		t.Errorf("the switch is %+v", s)
+	}
+}
