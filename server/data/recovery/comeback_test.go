@@ -50,7 +50,7 @@ func newMemory(t *testing.T) memory {
 		state.PutBackupStore{Store: state.BackupStore{Endpoint: "https://s3.test", Bucket: "b", AccessKey: "a", Sealed: []byte("s")}},
 		state.BeginLife{ID: "first", Epoch: "1-a"}, node("old"), state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{
-			{Name: "resource-db", Resource: "mariadb", Singleton: true, Volumes: data}, {Name: "web", Volumes: data},
+			{Name: "resource-db", Resource: "redis", Singleton: true, Volumes: data}, {Name: "web", Volumes: data},
 		}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true}}})

@@ -145,6 +145,9 @@ func (k *Keeper) Describe(ctx context.Context, v *state.View) *api.Recovery {
 	}
 	r := v.Recovery()
 	out := &api.Recovery{KeyCreated: r.KeyCreated, Life: r.Life.ID, BucketStatus: r.Status, Comebacks: r.Comebacks}
+	if len(r.Former) > 0 && r.Former[0].Bucket == r.Life.Bucket {
+		out.Former = r.Former[0].ID
+	}
 	if r.Recipient != "" {
 		out.Key = api.RecoveryKeyID(r.Recipient)
 	}

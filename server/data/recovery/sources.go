@@ -65,16 +65,14 @@ func fileBackupsOf(r *api.VolumeRecord) (all []source) {
 // fromArchive names the base backups and the WAL of a database as a source.
 const fromArchive = "its archive"
 
-// Archives reads the base backups and the WAL of Postgres databases.
+// Archives reads the base backups and the logs of databases.
 type Archives interface {
 	Describe(ctx context.Context, r *api.VolumeRecord) (api.Archive, error)
 	Find(ctx context.Context, r *api.VolumeRecord, m api.When) (api.Point, error)
 }
 
 // mayHaveArchive does not ask the record: the vault may know more than the state.
-func mayHaveArchive(r *api.VolumeRecord) bool {
-	return r.Resource == "postgres" || r.Resource == "postgis"
-}
+func mayHaveArchive(r *api.VolumeRecord) bool { return api.HasArchive(r.Resource) }
 
 // sourcesOf returns all that a record can be restored from, the best first.
 func (k *Keeper) sourcesOf(ctx context.Context, v *state.View, r *api.VolumeRecord) ([]source, error) {

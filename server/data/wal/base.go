@@ -41,7 +41,7 @@ func flavourOf(ctx context.Context, db database) (string, error) {
 
 func marker(id api.BackupID) string { return "slipway " + string(id) }
 
-// createBase makes a base backup, and a marker after it. It counts when the vault has the WAL up to that marker.
+// createBase implements feed. It writes a marker after the base backup.
 func (s *stream) createBase(ctx context.Context, id api.BackupID, days int) (b *base, err error) {
 	b = &base{id: id, timeline: s.timeline, segment: s.segment, days: days}
 	if b.flavour, err = flavourOf(ctx, s.db); err != nil {
@@ -52,7 +52,7 @@ func (s *stream) createBase(ctx context.Context, id api.BackupID, days int) (b *
 		return nil, err
 	}
 	b.start = before.at - before.at%s.segment
-	if b.size, err = s.copyFiles(ctx, s.archive.folder+"/"+s.history+"/"+b.name(baseData)); err != nil {
+	if err := s.putBase(ctx, b, func(w io.Writer) error { return s.db.shell(ctx, baseScript, nil, w) }); err != nil {
 		return nil, err
 	}
 	after, err := s.mark(ctx, marker(id))
@@ -63,11 +63,11 @@ func (s *stream) createBase(ctx context.Context, id api.BackupID, days int) (b *
 	return b, s.archive.put(ctx, s.history, b.name(b.info()), nil)
 }
 
-// copyFiles stores the files of the server under a name, and returns their size.
-func (s *stream) copyFiles(ctx context.Context, name string) (api.Bytes, error) {
-	room, err := s.archive.room()
+// putBase stores the data of a base backup, and gives that their size.
+func (f *flow) putBase(ctx context.Context, b *base, write func(io.Writer) error) error {
+	room, err := f.archive.room()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	files := &meter{limit: 1 << 62}
 	err = pipe(func(w io.Writer) error {
@@ -76,12 +76,13 @@ func (s *stream) copyFiles(ctx context.Context, name string) (api.Bytes, error) 
 			return err
 		}
 		files.w = z
-		return cmp.Or(s.db.shell(ctx, baseScript, nil, files), z.Close())
+		return cmp.Or(write(files), z.Close())
 	}, func(r io.Reader) error {
-		_, err := s.archive.vault.Put(ctx, name, r)
+		_, err := f.archive.vault.Put(ctx, f.archive.folder+"/"+f.history+"/"+b.name(baseData), r)
 		return err
 	})
-	return files.n, err
+	b.size = files.n
+	return err
 }
 
 // meter counts the bytes that are written through it, up to a limit.

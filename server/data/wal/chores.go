@@ -32,7 +32,7 @@ type baseAnswer struct {
 type chores struct {
 	*keeper
 	// While the stream is that of the last base backup, none is made before baseAfter. None is proved before proofAfter.
-	last                  *stream
+	last                  feed
 	baseAfter, proofAfter time.Time
 	// off is since when this leader has seen the archive turned off.
 	off time.Time
@@ -79,8 +79,9 @@ func (c *chores) work(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return retryMax, err
 	}
-	last, found := all.lastReach(s.history)
-	due := all.baseDue(s.history, func(after time.Time) time.Time { return backups.NextTurn(c.key, w.schedule, after) })
+	last, found := all.lastReach(s.about().history)
+	nextTurn := func(after time.Time) time.Time { return backups.NextTurn(c.key, w.schedule, after) }
+	due := all.baseDue(s.about().history, nextTurn)
 	if c.last == s {
 		due = later(due, c.baseAfter)
 	}
@@ -135,12 +136,12 @@ func inTurn(ctx context.Context, turns term.Turns, task func(context.Context) er
 }
 
 // createBase makes a base backup. It ends with the stream, and that does not count as its failure.
-func (c *chores) createBase(ctx context.Context, s *stream) (b *base, err error) {
+func (c *chores) createBase(ctx context.Context, s feed) (b *base, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
 		select {
-		case <-s.done:
+		case <-s.about().done:
 			cancel()
 		case <-ctx.Done():
 		}
@@ -210,7 +211,7 @@ func (c *chores) onRequest(ctx context.Context) (said api.BaseBackup, err error)
 	if err != nil {
 		return said, err
 	}
-	last, found := all.lastReach(s.history)
+	last, found := all.lastReach(s.about().history)
 	if !found || last.base.id != b.id {
 		return said, api.Errorf(api.CodeInternal, "the vault does not have base backup %s with its WAL", b.id)
 	}

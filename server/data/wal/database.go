@@ -19,9 +19,9 @@ import (
 	"slipway/server/term"
 )
 
-// database is the process of a Postgres server.
+// database is the process of a server.
 type database interface {
-	// connect logs in as the owner, with parameters of the session. The connection ends with ctx.
+	// connect logs in to Postgres as the owner, with parameters of the session. The connection ends with ctx.
 	connect(ctx context.Context, parameters map[string]string) (*pgconn.PgConn, error)
 	shell(ctx context.Context, script string, in io.Reader, out io.Writer) error
 }
@@ -53,7 +53,7 @@ const queryMax = time.Minute
 func parameters(more map[string]string) map[string]string {
 	all := map[string]string{
 		"application_name": slot, "search_path": "pg_catalog", "synchronous_commit": "local", "statement_timeout": "0",
-		"default_transaction_read_only": "off",
+		"default_transaction_read_only": "off", "standard_conforming_strings": "on",
 	}
 	maps.Copy(all, more)
 	return all
@@ -72,22 +72,21 @@ func withSQL(ctx context.Context, db database, use func(query) error) error {
 	}
 	defer conn.Close(ctx)
 	return use(func(sql string, args ...string) (row []string, err error) {
-		var values [][]byte
-		for _, arg := range args {
-			values = append(values, []byte(arg))
+		for i, arg := range args { // a session beside a full server takes no parameters
+			sql = strings.ReplaceAll(sql, fmt.Sprint("$", i+1), "'"+strings.ReplaceAll(arg, "'", "''")+"'")
 		}
-		result := conn.ExecParams(ctx, sql, values, nil, nil, nil).Read()
-		if len(result.Rows) > 0 {
-			for _, value := range result.Rows[0] {
+		results, err := conn.Exec(ctx, sql).ReadAll()
+		if len(results) > 0 && len(results[0].Rows) > 0 {
+			for _, value := range results[0].Rows[0] {
 				row = append(row, string(value))
 			}
 		}
-		return row, result.Err
+		return row, err
 	})
 }
 
 // errOld is the error of a server that cannot limit its slots.
-var errOld = errors.New("it needs Postgres 13 or later")
+const errOld = unsupportedError("it needs Postgres 13 or later")
 
 // settings are what the archive needs to know about a server.
 type settings struct {

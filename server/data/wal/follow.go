@@ -3,6 +3,7 @@ package wal
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -44,9 +45,10 @@ func (k *keeper) follow(ctx context.Context) {
 		f.settled = ""
 		err := f.attempt(ctx, p, w.days > 0)
 		why, broken := errors.AsType[brokenError](err)
+		_, unsupported := errors.AsType[unsupportedError](err)
 		switch {
 		case ctx.Err() != nil, errors.Is(err, errNextTimeline):
-		case err == nil, errors.Is(err, errOld):
+		case err == nil, unsupported:
 			f.settle(ctx, p.ID, w.days > 0, err)
 		case broken && f.broken != p.ID:
 			f.broken = p.ID
@@ -57,14 +59,14 @@ func (k *keeper) follow(ctx context.Context) {
 	}
 }
 
-// attempt streams the WAL of a process until that fails. If the archive is not on, it drops the slot instead.
+// attempt copies the log of a process until that fails. If the archive is not on, it releases the server instead.
 func (f *follower) attempt(ctx context.Context, p *api.Process, on bool) error {
 	db, err := f.open(p)
 	if err != nil {
 		return err
 	}
 	if !on {
-		return release(ctx, db)
+		return db.release(ctx)
 	}
 	v := f.cfg.Store.View()
 	record, ok := v.Volume(f.key.App, f.id)
@@ -79,17 +81,38 @@ func (f *follower) attempt(ctx context.Context, p *api.Process, on bool) error {
 	defer disconnect()
 	f.with(func() { f.connected, f.disconnect = p.ID, disconnect })
 	defer f.with(func() { f.connected, f.stream = "", nil })
-	s, err := openStream(session, f.archive, db, o)
+	s, held, err := db.open(session, f.archive, o)
 	if err != nil {
 		return err
 	}
-	f.with(func() { f.said.Held, f.said.Unsupported = s.held, "" })
+	f.with(func() { f.said.Held, f.said.Unsupported = held, "" })
 	defer f.note(ctx, "") // where the WAL ends, in case the database does not come back
 	return s.run(ctx, func(behind error) { f.report(ctx, s, behind) })
 }
 
+// open begins to copy the log of a server, until ctx ends. held is that of api.Archive.
+func (t target) open(ctx context.Context, a archive, o origin) (_ feed, held api.Bytes, _ error) {
+	if t.mysql != nil {
+		b, err := openBinlog(ctx, a, t, o)
+		return b, 0, err
+	}
+	s, err := openStream(ctx, a, t, o)
+	if err != nil {
+		return nil, 0, err
+	}
+	return s, s.held, nil
+}
+
+// release ends the archive of a server.
+func (t target) release(ctx context.Context) error {
+	if t.mysql != nil {
+		return t.shell(ctx, t.mysql.Tail, strings.NewReader("forget\n"), nil)
+	}
+	return release(ctx, t)
+}
+
 // report takes in whether a stream is up to date.
-func (f *follower) report(ctx context.Context, s *stream, behind error) {
+func (f *follower) report(ctx context.Context, s feed, behind error) {
 	var began, changed bool
 	f.with(func() {
 		began, changed = f.stream != s, (f.said.Stalled == nil) != (behind == nil)
@@ -155,12 +178,11 @@ func (k *keeper) mark(ctx context.Context, d *api.Deployment) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryMax)
 	defer cancel()
-	h, err := s.mark(ctx, "slipway before "+string(d.Release))
+	position, at, err := s.restorePoint(ctx, "slipway before "+string(d.Release))
 	if err != nil {
 		return err
 	}
 	return term.Try(ctx, k.cfg.Store, k.cfg.Now, state.MarkArchive{App: d.App, Volume: k.id, Mark: api.Mark{
-		Release: d.Release, Deployment: d.ID, At: h.through,
-		Position: api.Position{History: s.history, Timeline: s.timeline, LSN: uint64(h.at)},
+		Release: d.Release, Deployment: d.ID, At: at, Position: position,
 	}})
 }

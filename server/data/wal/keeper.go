@@ -61,7 +61,7 @@ type keeper struct {
 
 	mu     sync.Mutex
 	wish   wish
-	stream *stream // nil unless one follows the database
+	stream feed // nil unless one follows the database
 	// connected is the process that follow works with, and disconnect ends that.
 	connected  api.ProcessID
 	disconnect func()
@@ -135,7 +135,7 @@ func (k *keeper) wanted() (w wish) {
 	return w
 }
 
-func (k *keeper) live() (s *stream) {
+func (k *keeper) live() (s feed) {
 	k.with(func() { s = k.stream })
 	return s
 }

@@ -29,11 +29,13 @@ const (
 	exitFlawed  = 66
 )
 
-// target is a process that gets the data of an archive. No server runs in it.
+// target is the process of a database, or one that gets the data of an archive.
 type target struct {
 	database
 	// flags are those of the server that is to use the data.
 	flags []string
+	// mysql is nil for Postgres.
+	mysql *mysql
 }
 
 // load restores a point. If a base backup cannot be read, it takes an older one.
@@ -44,7 +46,7 @@ func (a archive) load(ctx context.Context, p api.Point, into target) error {
 	}
 	var failed error
 	for _, r := range c.ways(p) {
-		err := a.unpack(ctx, r.base, into)
+		rest, err := a.loadBase(ctx, r, into)
 		if _, unreadable := errors.AsType[*fileError](err); unreadable && ctx.Err() == nil {
 			failed = cmp.Or(failed, err)
 			continue
@@ -52,25 +54,34 @@ func (a archive) load(ctx context.Context, p api.Point, into target) error {
 		if err != nil {
 			return err
 		}
+		return rest(p, false)
+	}
+	return cmp.Or[error](failed, api.Errorf(api.CodeNotFound, "a file that it needs has gone from the vault"))
+}
+
+// loadBase gives a target a base backup. What it returns brings that to a point, and checks its tables for a proof.
+func (a archive) loadBase(ctx context.Context, r reach, into target) (func(p api.Point, proof bool) error, error) {
+	if into.mysql != nil {
+		return a.loadDump(ctx, r, into)
+	}
+	return func(p api.Point, proof bool) error {
 		last, err := a.sendWAL(ctx, r, p, into)
 		if err != nil {
 			return err
 		}
+		if proof {
+			return replay(ctx, r, into, true, last, "recovery_target_name="+marker(r.base.id))
+		}
 		return replay(ctx, r, into, false, last, "recovery_target_lsn="+last.String())
-	}
-	return cmp.Or[error](failed, api.Errorf(api.CodeNotFound, "a file that it needs has gone from the vault"))
+	}, a.unpack(ctx, r.base, into)
 }
 
 // prove restores a base backup up to its marker, and checks its tables and indexes. The error explains any other
 // verdict than proved.
 func (a archive) prove(ctx context.Context, r reach, into target) (verdict, error) {
-	var last lsn
-	err := a.unpack(ctx, r.base, into)
+	rest, err := a.loadBase(ctx, r, into)
 	if err == nil {
-		last, err = a.sendWAL(ctx, r, r.point(r.base.ended, r.base.end), into)
-	}
-	if err == nil {
-		err = replay(ctx, r, into, true, last, "recovery_target_name="+marker(r.base.id))
+		err = rest(r.point(r.base.ended, r.base.end), true)
 	}
 	_, unreadable := errors.AsType[*fileError](err)
 	_, wrong := errors.AsType[*invalidError](err)
@@ -110,7 +121,7 @@ func (a archive) unpack(ctx context.Context, b *base, into target) error {
 	})
 }
 
-// copyBase writes the tar archive in a base backup.
+// copyBase writes the data of a base backup.
 func (a archive) copyBase(ctx context.Context, b *base, w io.Writer) error {
 	name := b.files[0].Name
 	f, err := a.vault.Get(ctx, name)

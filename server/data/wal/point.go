@@ -19,10 +19,11 @@ func (r reach) point(at time.Time, stop lsn) api.Point {
 			}
 		}
 	}
-	return api.Point{
-		Base: r.base.id, At: at, Position: api.Position{History: r.history.id, LSN: uint64(stop)},
-		Disk: r.base.size + api.Bytes(max(needed, r.base.end)-r.base.start+2*r.base.segment),
+	disk := r.base.size + api.Bytes(max(needed, r.base.end)-r.base.start+2*r.base.segment)
+	if r.base.isDump() { // what is read, the data that it makes, and the log of the server that loads it
+		disk *= 3
 	}
+	return api.Point{Base: r.base.id, At: at, Position: api.Position{History: r.history.id, LSN: uint64(stop)}, Disk: disk}
 }
 
 // latest returns the latest point. known is a time up to which the vault has had all commits, and replaced is

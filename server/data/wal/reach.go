@@ -44,6 +44,14 @@ func runs(pieces []piece, p path) (all []*run) {
 	return all
 }
 
+// endAt returns a position that no commit before a time is after.
+func (r *run) endAt(t time.Time) lsn {
+	if i := slices.IndexFunc(r.parts, func(p part) bool { return !p.through.Before(t) }); i >= 0 {
+		return r.parts[i].to
+	}
+	return r.end
+}
+
 // reach is a base backup with the WAL that follows it. It restores the times from the end of one to that of the other.
 type reach struct {
 	history *history

@@ -49,6 +49,9 @@ func (r *Runner) Find(ctx context.Context, record *api.VolumeRecord, m api.When)
 		return p, api.Errorf(api.CodeInvalid, "%s is in the future; it is now %s", api.FormatMoment(m.At),
 			api.FormatMoment(now.Truncate(time.Second)))
 	}
+	if api.HasBinaryLog(record.Resource) { // its events have whole seconds
+		m.At = m.At.Truncate(time.Second)
+	}
 	r.catchUp(ctx, record.ID)
 	c, err := archiveOf(r.cfg.Vault, record.ID).read(ctx)
 	known := api.Archive{}
@@ -87,7 +90,8 @@ func (c catalog) beforeRelease(v *state.View, app api.AppName, marks []api.Mark,
 }
 
 // Load puts the data of a point into the data directory of a process of a Postgres resource, in which no server runs.
-// They get the password of that process, and are as a server leaves them that has shut down.
+// They get the password of that process, and are as a server leaves them that has shut down. For MySQL and
+// MariaDB, a new server runs in the process instead, and keeps running.
 func (r *Runner) Load(ctx context.Context, p api.Point, into *api.Process) error {
 	t, err := r.open(into)
 	if err != nil {
@@ -117,4 +121,4 @@ func (r *Runner) CreateBase(ctx context.Context, record *api.VolumeRecord) (api.
 	}
 }
 
-var errNoStream = api.Errorf(api.CodeConflict, "the rack does not get its WAL now")
+var errNoStream = api.Errorf(api.CodeConflict, "the rack does not get its log now")

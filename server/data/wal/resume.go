@@ -79,11 +79,7 @@ func (s *stream) resume(ctx context.Context, o origin) error {
 		}
 	}
 	if h == nil {
-		begun := later(o.now, o.replaced.Add(time.Millisecond))
-		if len(c) > 0 {
-			begun = later(begun, c[len(c)-1].begun.Add(time.Millisecond))
-		}
-		s.history, s.forks = fmt.Sprintf(historyName, begun.UnixMilli(), s.server.system), s.server.path
+		s.history, s.forks = c.nextHistory(o, s.server.system), s.server.path
 		s.stored.at = s.server.flushed - s.server.flushed%s.segment
 		return nil
 	}
@@ -92,15 +88,33 @@ func (s *stream) resume(ctx context.Context, o origin) error {
 		return nil
 	}
 	p := last.parts[len(last.parts)-1]
-	wal, err := s.archive.getPiece(ctx, p.piece)
-	if err != nil && (ctx.Err() != nil || api.CodeOf(err) == api.CodeUnavailable) {
-		return cmp.Or(ctx.Err(), err)
-	} else if err != nil {
-		return brokenError{err.Error()}
+	wal, err := s.archive.lastPiece(ctx, p.piece)
+	if err != nil {
+		return err
 	}
 	from := max(p.start, p.to-p.to%s.segment, p.to-min(p.to, pageSize)) // the slot holds no earlier segment
 	s.overlap = slices.Clone(wal[from-p.start : p.to-p.start])
 	return nil
+}
+
+// nextHistory returns the ID for a history that begins now.
+func (c catalog) nextHistory(o origin, system string) string {
+	begun := later(o.now, o.replaced.Add(time.Millisecond))
+	if len(c) > 0 {
+		begun = later(begun, c[len(c)-1].begun.Add(time.Millisecond))
+	}
+	return fmt.Sprintf(historyName, begun.UnixMilli(), system)
+}
+
+// lastPiece reads the piece with which a history ends. If that is damaged, nothing can continue it.
+func (a archive) lastPiece(ctx context.Context, p piece) ([]byte, error) {
+	log, err := a.getPiece(ctx, p)
+	if err != nil && (ctx.Err() != nil || api.CodeOf(err) == api.CodeUnavailable) {
+		return nil, cmp.Or(ctx.Err(), err)
+	} else if err != nil {
+		return nil, brokenError{err.Error()}
+	}
+	return log, nil
 }
 
 // origin says where a stream begins.

@@ -18,7 +18,7 @@ type Secrets interface {
 	Release(r *api.Release) (api.ReleaseSecrets, error)
 }
 
-// Trial runs use with a separate process of a resource, in which no server runs and which has room for so much data.
+// Trial runs use with a separate process of a resource, which has room for so much data; see Runner.Load.
 type Trial func(
 	ctx context.Context, k api.ServiceKey, id api.BackupID, disk api.Bytes, use func(context.Context, *api.Process) error,
 ) error
@@ -60,7 +60,7 @@ func New(cfg Config) *Runner {
 // passEvery is the shortest time between two looks at the state, which may change thousands of times a second.
 const passEvery = 100 * time.Millisecond
 
-// Run keeps the archive of each Postgres database, until ctx ends.
+// Run keeps the archive of each database that has one, until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -84,7 +84,7 @@ func (r *Runner) databases(v *state.View) map[api.VolumeID]*api.VolumeRecord {
 	defer r.mu.Unlock()
 	all := map[api.VolumeID]*api.VolumeRecord{}
 	for record := range v.AllVolumes() {
-		if !isPostgres(record) {
+		if !api.HasArchive(record.Resource) || api.HasBinaryLog(record.Resource) && v.Format() < state.FormatSickness {
 			continue
 		}
 		all[record.ID] = record
@@ -116,8 +116,6 @@ func (r *Runner) keep(ctx context.Context, record *api.VolumeRecord) error {
 	delete(r.keepers, record.ID)
 	return nil
 }
-
-func isPostgres(r *api.VolumeRecord) bool { return r.Resource == "postgres" || r.Resource == "postgis" }
 
 // keeper returns the keeper of a database; nil for none.
 func (r *Runner) keeper(id api.VolumeID) *keeper {
@@ -159,5 +157,8 @@ func (r *Runner) open(p *api.Process) (target, error) {
 	}
 	own := secrets.Services[p.Service]
 	command, _ := manifest.Tune(spec, own.Command, p.Ask.Memory)
-	return target{process{r.cfg.Agents, p, helper.LoginOf(own.Env)}, command[min(1, len(command)):]}, nil
+	return target{
+		database: process{r.cfg.Agents, p, helper.LoginOf(own.Env)}, flags: command[min(1, len(command)):],
+		mysql: mysqlOf(spec.Resource, own.Env),
+	}, nil
 }

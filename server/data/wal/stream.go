@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"slipway/api"
 )
 
 const (
@@ -26,15 +28,13 @@ const (
 
 // stream copies the WAL of a server into its archive. It confirms to the server only what the vault has.
 type stream struct {
-	archive archive
-	db      database
+	flow
+	db database
 	settings
 	server   identity
-	history  string
 	timeline uint32 // the one that it copies, which may be an earlier one than that of the server
-	// goals takes requests for run, and done is closed when that has ended.
+	// goals takes requests for run.
 	goals chan goal
-	done  chan struct{}
 
 	// The rest belongs to run.
 	conn    *pgconn.PgConn
@@ -60,11 +60,11 @@ type goal struct {
 var errNextTimeline = errors.New("the timeline has ended")
 
 // errStreamEnded is the error of a request to a stream that has ended.
-var errStreamEnded = errors.New("the database has stopped to send its WAL")
+var errStreamEnded = errors.New("the database has stopped to send its log")
 
 // openStream connects to a server. The connection ends with ctx.
 func openStream(ctx context.Context, a archive, db database, o origin) (s *stream, err error) {
-	s = &stream{archive: a, db: db, goals: make(chan goal), done: make(chan struct{})}
+	s = &stream{flow: flow{archive: a, done: make(chan struct{})}, db: db, goals: make(chan goal)}
 	if s.settings, err = prepare(ctx, db); err != nil {
 		return nil, err
 	}
@@ -98,8 +98,7 @@ type message struct {
 	err  error
 }
 
-// run copies the WAL until the connection or ctx ends, and returns why. It calls report with nil whenever the archive
-// is known to be up to date, and with an error while it falls behind.
+// run implements feed.
 func (s *stream) run(ctx context.Context, report func(error)) error {
 	defer close(s.done)
 	defer s.conn.Conn().Close()
@@ -322,7 +321,7 @@ func (s *stream) await(ctx context.Context, h horizon) error {
 	}
 }
 
-// catchUp waits until the vault has all that the server has committed by now.
+// catchUp implements feed.
 func (s *stream) catchUp(ctx context.Context) error {
 	h, err := present(ctx, s.db)
 	if err != nil {
@@ -338,4 +337,10 @@ func (s *stream) mark(ctx context.Context, name string) (horizon, error) {
 		return h, fmt.Errorf("write a restore point: %w", err)
 	}
 	return h, s.await(ctx, h)
+}
+
+// restorePoint implements feed.
+func (s *stream) restorePoint(ctx context.Context, name string) (api.Position, time.Time, error) {
+	h, err := s.mark(ctx, name)
+	return api.Position{History: s.history, Timeline: s.timeline, LSN: uint64(h.at)}, h.through, err
 }

@@ -29,17 +29,17 @@ func newSweeper(r *Runner) *sweeper {
 	return &sweeper{Runner: r, wake: make(signal, 1), gone: map[api.VolumeID]bool{}}
 }
 
-// databases returns the Postgres databases of all apps, also of those that can be undeleted.
+// databases returns the databases of all apps that can have an archive, also of those that can be undeleted.
 func databases(v *state.View) map[api.VolumeID]bool {
 	all := map[api.VolumeID]bool{}
 	for r := range v.AllVolumes() {
-		if isPostgres(r) {
+		if api.HasArchive(r.Resource) {
 			all[r.ID] = true
 		}
 	}
 	for d := range v.DeletedApps() {
 		for _, r := range d.Volumes {
-			if isPostgres(r) {
+			if api.HasArchive(r.Resource) {
 				all[r.ID] = true
 			}
 		}

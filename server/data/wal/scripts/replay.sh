@@ -47,7 +47,8 @@ code=0
 if [ -z "$proof" ]; then
 	psql -Xq -v ON_ERROR_STOP=1 template1 >/dev/null <<'END' || code=1
 \set password `printf %s "$POSTGRES_PASSWORD"`
-ALTER ROLE CURRENT_USER PASSWORD :'password';
+\set app `printf %s "${POSTGRES_APP_USER:-$POSTGRES_USER}"`
+ALTER ROLE :"app" PASSWORD :'password';
 ALTER SYSTEM RESET synchronous_standby_names;
 ALTER SYSTEM RESET primary_conninfo;
 ALTER SYSTEM RESET primary_slot_name;
