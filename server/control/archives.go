@@ -9,7 +9,7 @@ import (
 	"slipway/raftstore/state"
 )
 
-// Archives reads the base backups and the WAL of Postgres databases.
+// Archives reads the base backups and the logs of databases.
 type Archives interface {
 	Describe(ctx context.Context, r *api.VolumeRecord) (api.Archive, error)
 	// Find returns the point of a moment. A release is given by its ID.
@@ -18,7 +18,7 @@ type Archives interface {
 	CreateBase(ctx context.Context, r *api.VolumeRecord) (api.BaseBackup, error)
 }
 
-// archived is a Postgres database that has had data. It need not be in the manifest.
+// archived is a database that has had data. It need not be in the manifest.
 type archived struct {
 	v      *state.View
 	app    *api.App
@@ -39,9 +39,9 @@ func (s *Server) findArchived(ctx context.Context, app, name string) (db archive
 			"%s has never started, so it has no archive; see: slipway resources -a %s", name, app))
 	}
 	db.record = records[0]
-	if db.record.Resource != "postgres" && db.record.Resource != "postgis" || s.cfg.Archives == nil {
+	if !api.HasArchive(db.record.Resource) || s.cfg.Archives == nil {
 		return db, api.Errorf(api.CodeInvalid,
-			"%s is a %s, and only Postgres can be restored to a point in time; see: slipway resources backups -a %s", name,
+			"%s is a %s, which cannot be restored to a point in time; see: slipway resources backups -a %s", name,
 			db.record.Resource, app)
 	}
 	return db, nil
@@ -82,7 +82,8 @@ func (s *Server) CreateBaseBackup(ctx context.Context, r *pb.ObjectRequest) (*pb
 		return nil, pb.Error(err)
 	}
 	if db.off() || db.v.Primary(db.record.Key()) == nil {
-		return nil, pb.Error(db.explain("gets no base backup", api.Errorf(api.CodeConflict, "it sends no WAL")))
+		silent := api.Errorf(api.CodeConflict, "it sends no %s", api.LogOf(db.record.Resource))
+		return nil, pb.Error(db.explain("gets no base backup", silent))
 	}
 	b, err := s.cfg.Archives.CreateBase(ctx, db.record)
 	if err != nil {

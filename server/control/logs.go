@@ -431,7 +431,7 @@ func (s *Server) WatchBuild(r *pb.WatchBuildRequest, stream grpc.ServerStreaming
 			return pb.Error(err)
 		}
 	}
-	last, err := s.buildNotes(b)
+	last, err := s.buildNotes(ctx, b)
 	if err == nil && len(last) > 0 {
 		err = linesToClient(sender(stream.Send))(last)
 	}

@@ -36,7 +36,7 @@ func confine(preview *api.PreviewOf, services []api.ServiceSpec) {
 		s := &services[i]
 		s.Domains, s.Redirects, s.Balancers, s.HostPorts, s.Certificate = nil, nil, nil, nil, ""
 		s.Paths = slices.DeleteFunc(slices.Clone(s.Paths), func(p api.HostPath) bool { return p.Host != "" })
-		s.Allow, s.Priority, s.Canary, s.Rehearse, s.Copies = nil, 1, nil, false, 0
+		s.Allow, s.Priority, s.Canary, s.Rehearse, s.Copies, s.Strict = nil, 1, nil, false, 0, false
 		replaceShares(s)
 		s.Backups, s.BackupSchedule = -1, ""
 		if s.Resource != "" {

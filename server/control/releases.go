@@ -36,7 +36,7 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*pb.Docum
 		return nil, pb.Error(err)
 	}
 	info := releaseInfo(v, a, release)
-	if info.Notes, err = s.releaseNotes(release); err != nil || release.Manifest == "" {
+	if info.Notes, err = s.deployNotes(ctx, release); err != nil || release.Manifest == "" {
 		return document(info, err)
 	}
 	read, err := s.summarize(release)

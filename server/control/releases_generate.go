@@ -90,7 +90,7 @@ func (s *Server) inherit(r *api.Release, secrets *api.ReleaseSecrets) error {
 	for i := range r.Services {
 		name := r.Services[i].Name
 		delete(logins, name)
-		if r.Services[i].OwnLogin {
+		if len(secrets.Logins[name]) > 0 {
 			logins[name] = secrets.Logins[name]
 		}
 	}

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +24,12 @@ func (s *Server) releaseNotes(r *api.Release) ([]string, error) {
 	v := s.cfg.Store.View()
 	return slices.Concat(read.Notes, renameNotes(v, r), upgradeNotes(v, r), cloneNotes(v, r), s.unkeptVolumes(r),
 		s.overlayNotes(r), s.riskNotes(v, r)), nil
+}
+
+// deployNotes is releaseNotes for somebody who is about to deploy the release. It also asks databases.
+func (s *Server) deployNotes(ctx context.Context, r *api.Release) ([]string, error) {
+	notes, err := s.releaseNotes(r)
+	return append(notes, s.switchNotes(ctx, s.cfg.Store.View(), r)...), err
 }
 
 // checkLinks refuses a release with a service that uses a resource but gets no address for it, because the service
@@ -58,11 +65,11 @@ func (s *Server) checkLinked(v *state.View, a *api.App, unlinked []string, resul
 }
 
 // buildNotes returns the last lines for the log of a build. An imported build has no log.
-func (s *Server) buildNotes(b *api.Build) ([]api.LogLine, error) {
+func (s *Server) buildNotes(ctx context.Context, b *api.Build) ([]api.LogLine, error) {
 	if b.Process == "" {
 		return nil, nil
 	}
-	texts, err := s.notesOfBuild(b)
+	texts, err := s.notesOfBuild(ctx, b)
 	if err != nil {
 		return nil, err
 	}
@@ -75,9 +82,9 @@ func (s *Server) buildNotes(b *api.Build) ([]api.LogLine, error) {
 }
 
 // notesOfBuild returns the notes for the release of a build, or for its manifest if it has no release.
-func (s *Server) notesOfBuild(b *api.Build) ([]string, error) {
+func (s *Server) notesOfBuild(ctx context.Context, b *api.Build) ([]string, error) {
 	if r, ok := s.cfg.Store.View().Release(b.Release); ok {
-		return s.releaseNotes(r)
+		return s.deployNotes(ctx, r)
 	}
 	secrets, err := s.secrets.Build(b)
 	if err != nil {

@@ -91,11 +91,20 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 		if p.Kind == api.KindService && p.Ready {
 			info.Status, info.Process, info.Node = "running", p.ID, processInfo(v, p).Node
 			info.Killed = p.Observed.Killed()
+			if seen := v.Seen(p); seen != nil && seen.Crowd != nil {
+				info.Problem = "it has no connections left"
+			}
 		}
 	}
 	for _, record := range v.RecordedVolumes(key) {
 		if info.Copies = v.CopiesOf(record); info.Copies != nil {
 			info.ReadURL = r.ReadURL()
+		}
+		if len(record.Standbys) > 0 {
+			info.Losses = inShell(manifest.ToolsOf(r.Kind()).Losses)
+		}
+		if ailment := v.AilmentOf(record); ailment != nil && record.Resource != "" {
+			info.Problem = "it cannot commit: " + ailment.Cause
 		}
 	}
 	for _, b := range v.Backups(a.Name, info.Service) {
@@ -106,7 +115,7 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 	}
 	tools := manifest.ToolsOf(r.Kind())
 	info.Console, info.Export, info.Import = inShell(tools.Console), inShell(tools.Export), inShell(tools.Import)
-	info.Connections = inShell(tools.Connections)
+	info.Connections, info.Activity, info.End = inShell(tools.Connections), inShell(tools.Activity), inShell(tools.End)
 	if r.Type == api.TypeMailbox {
 		info.Console, info.Export = api.MailCommand("console"), api.MailCommand("export")
 	}

@@ -10,7 +10,7 @@ import (
 // stallGrace is how long the WAL of a database may fail to reach the vault before that is a trouble.
 const stallGrace = time.Minute
 
-// archives finds the Postgres databases that cannot be restored to every second, although they should.
+// archives finds the databases that cannot be restored to every second, although they should.
 func (s *search) archives(a *api.App) {
 	for _, r := range s.v.Volumes(a.Name) {
 		if r.Archive == nil {
@@ -39,7 +39,8 @@ func (s *search) archiveTrouble(r *api.VolumeRecord) (t api.Trouble, found bool)
 		Next: []string{command(r.App, "resources", "backup", name, "--base")}}
 	switch {
 	case a.Stalled != nil && s.Now.Sub(a.Stalled.Since) >= stallGrace:
-		t.State, t.Summary, t.Since, t.Urgent = "stalled", "the WAL of "+name+" is not archived", a.Stalled.Since, true
+		t.State, t.Summary, t.Since, t.Urgent = "stalled", "the "+api.LogOf(r.Resource)+" of "+name+" is not archived",
+			a.Stalled.Since, true
 		t.Evidence, t.Next = []string{a.Stalled.Message}, []string{command(r.App, "resources", "info", name)}
 		if a.Held > 0 {
 			t.Evidence = append(t.Evidence,

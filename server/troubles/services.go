@@ -15,6 +15,8 @@ import (
 const (
 	// startMax is how long a copy may take to become ready, beyond the grace of its checks. Deployments wait as long.
 	startMax = 5 * time.Minute
+	// downMax is that for a database of the active release. It has served before, so its start is an outage.
+	downMax = time.Minute
 	// placeMax is how long the scheduler may take to replace a copy that was stopped. backoffMax is the same for one that
 	// has crashed while others serve.
 	placeMax, backoffMax = time.Second, 10 * time.Second
@@ -147,6 +149,8 @@ func (s *search) missing(x *service) (since time.Time, evidence []string, missin
 		return lastEnd, []string{waits}, true
 	case x.starting != nil && s.Now.Sub(x.starting.Created) > patience(x.spec):
 		return x.starting.Created, unready(x.starting), true
+	case !x.leaving.IsZero() && x.spec.Database() != "":
+		return x.leaving, []string{waits}, s.Now.Sub(x.leaving) > downMax
 	case !x.leaving.IsZero(): // the successor of a singleton waits for it
 		return x.leaving, []string{waits}, s.Now.Sub(x.leaving) > x.spec.Drain+x.spec.Grace+startMax
 	case waits != "" && x.ready > 0:
@@ -211,6 +215,9 @@ func (l *loop) String() string {
 
 // patience returns how long a copy may take to become ready.
 func patience(spec *api.ServiceSpec) time.Duration {
+	if spec.Database() != "" {
+		return downMax
+	}
 	d := startMax + spec.Health.Grace + spec.Watched()
 	if p := spec.Startup; p != nil {
 		d += p.Grace + time.Duration(p.FailureThreshold)*(p.Interval+p.Timeout)

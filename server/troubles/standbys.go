@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -21,26 +22,45 @@ func (s *search) standbys(a *api.App) {
 		if info == nil || info.Wanted < 2 || len(r.Current.Used) == 0 {
 			continue
 		}
+		info.Why = s.v.WhyUnsafe(r) // why a sick primary stays is in its own trouble
+		info.Safe = info.Why == ""
 		t := api.Trouble{Kind: api.TroubleStandby, App: a.Name, Object: r.Name(), Since: r.Current.Created,
 			Next: []string{command(a.Name, "resources", "info", r.Name())}}
-		good := 1
 		for _, one := range info.Standbys {
 			if one.Status == api.StandbySync && one.Problem == "" {
-				good++
 				continue
 			}
 			t.Evidence = append(t.Evidence,
 				strings.TrimSuffix(fmt.Sprintf("the standby on node %s is %s: %s", one.Node, one.Status, one.Problem), ": "))
 		}
 		if x := r.Replication; x != nil {
-			t.Since, t.Evidence = x.Since, append(t.Evidence, x.Problem)
+			t.Since, t.Evidence = s.shortSince(r), append(t.Evidence, x.Problem)
 		}
-		if s.describeCopies(&t, r, info, good) {
+		if s.describeCopies(&t, r, info) {
 			s.blameDisksOfStandbys(&t, r)
 			t.Cause = cmp.Or(s.lostCopy(r), t.Cause)
 			s.add(t)
 		}
 	}
+}
+
+// shortSince returns when the copies of a database last became fewer, as far as the state shows that.
+func (s *search) shortSince(r *api.VolumeRecord) time.Time {
+	since := r.Replication.Since
+	for i := range r.Standbys {
+		standby := &r.Standbys[i]
+		p, up := s.v.StandbyProcess(standby)
+		switch n, known := s.v.Node(standby.Node); {
+		case known && isAway(n):
+			since = latest(since, n.Since)
+		case up || p == nil || standby.Failures > 0:
+		case p.Observed.Probe != nil:
+			since = latest(since, p.Observed.Probe.At)
+		default:
+			since = latest(since, ended(p))
+		}
+	}
+	return since
 }
 
 // forgottenRoles adds the trouble of a database whose last switch the servers have forgotten.
@@ -93,18 +113,20 @@ func (s *search) lostCopy(r *api.VolumeRecord) string {
 	return ""
 }
 
-// describeCopies says what is wrong with the copies of a database, of which some are good, and whether anything is.
-func (s *search) describeCopies(t *api.Trouble, r *api.VolumeRecord, info *api.CopiesInfo, good int) bool {
+// describeCopies says what is wrong with the copies of a database, and whether anything is.
+func (s *search) describeCopies(t *api.Trouble, r *api.VolumeRecord, info *api.CopiesInfo) bool {
 	_, serves := s.v.Serving(r)
 	joins := len(r.Standbys) > 0 && r.Standbys[0].Joining() && r.Standbys[0].Problem == ""
 	switch {
+	case len(r.Standbys) == 0 && !serves: // standbys are added when it is back
+		return false
 	case len(r.Standbys) > 0 && !serves && !info.Safe:
 		t.State, t.Summary, t.Urgent = "waiting", "no standby of "+r.Name()+" can take over", true
 		t.Advice = "If what it waits for comes back, nothing is lost."
 	case len(r.Standbys) > 0 && !info.Safe && !joins:
 		t.State, t.Summary, t.Urgent = "unsafe", r.Name()+" cannot fail over", true
-	case good < info.Wanted || !info.Safe:
-		t.State, t.Summary = "short", fmt.Sprintf("%s has %d of %d copies", r.Name(), good, info.Wanted)
+	case (&api.CopiesInfo{Standbys: info.Standbys}).InStep() < info.Wanted || !info.Safe:
+		t.State, t.Summary = "short", fmt.Sprintf("%s has %d of %d copies", r.Name(), info.InStep(), info.Wanted)
 	default:
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/processes"
 )
 
 // withData returns a rack whose database is on n1, and has a backup. n2 is empty.
@@ -90,4 +91,27 @@ func TestAStandbyOnAFullDisk(t *testing.T) {
 	full.Node = "n2"
 	r.apply(full)
 	r.says(r.want("disk/n2 full", "standby/shop/db short < disk/n2")[1], "the disk of node n2 is full")
+}
+
+// TestADatabaseThatRunsAndDoesNotServe: its disk stalls, and then its clients take all connections.
+func TestADatabaseThatRunsAndDoesNotServe(t *testing.T) {
+	r := withData(t)
+	disk := reportDisk(api.DiskFine, 0)
+	disk.Node, disk.Disk.Stalled = "n1", r.Now()
+	r.apply(disk)
+	r.want("disk/n1 stalled", "database/shop/db sick < disk/n1")
+	r.apply(state.ReportDisk{Node: "n1"})
+
+	p := r.copyOf("resource-db", 1)
+	crowd := &api.Crowd{Used: 30, Max: 30, Holders: []api.Holder{{Addr: "10.9.9.9", Connections: 28}}}
+	r.apply(crowded(p, crowd))
+	r.says(r.want("connections/shop/db full")[0], "30 of 30 connections", "28 from 10.9.9.9", "slipway resources top db")
+	r.apply(crowded(p, nil))
+	r.want()
+}
+
+// crowded returns the report of a database with a crowd, or with nil without one.
+func crowded(p *api.Process, crowd *api.Crowd) state.Command {
+	report := api.ProcessReport{ProcessStatus: p.Observed, Seen: &api.Seen{Crowd: crowd}}
+	return state.UpdateProcesses{Node: p.Node, Statuses: []processes.Report{processes.ReportOf(p.ID, report)}}
 }
