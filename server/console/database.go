@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"slipway/api"
@@ -22,6 +23,8 @@ type databasePage struct {
 	Version                        string
 	Users                          []api.ServiceName
 	Late, Deploys                  bool
+	// Activity is nil if the database was not asked.
+	Activity *api.Activity
 }
 
 // showDatabase shows how to reach a database, what it uses, and its backups.
@@ -59,7 +62,8 @@ func showDatabase(l *call) (*page, error) {
 	if r.Type == api.TypeMailbox {
 		return showMailbox(l, data), nil
 	}
-	data.Usage, data.Late = l.usage(r)
+	measured, late := l.measureDatabase(r)
+	data.Usage, data.Activity, data.Late = measured.usage, measured.activity, late
 	busy := slices.ContainsFunc(data.Backups, func(b api.Backup) bool { return b.Status == api.BackupRunning }) ||
 		data.Record != nil && data.Record.Restoring()
 	below := part{ID: "database-backups", Data: data}
@@ -69,21 +73,57 @@ func showDatabase(l *call) (*page, error) {
 		below = part{ID: "volumes", Data: dataPage{App: l.app(), Volumes: own, Deploys: l.deploys()}}
 	}
 	return &page{Title: fmt.Sprintf("%s of %s", r.Name, l.app()), Tab: "data", Busy: busy,
-		Parts: []part{{ID: "database", Data: data}, below}}, nil
+		Parts: []part{{ID: "database", Data: data}, {ID: "database-activity", Data: data}, below}}, nil
 }
 
-// usage measures a database once for each visit of its page. That runs a command in it, which the audit log records.
-func (l *call) usage(r api.ResourceInfo) (usage *api.ResourceUsage, late bool) {
-	if known, ok := l.slow.value.(*api.ResourceUsage); ok && known != nil && l.slow.key == string(r.Process) {
+// measurement is what a database uses and does. Each is nil if it is not known.
+type measurement struct {
+	usage    *api.ResourceUsage
+	activity *api.Activity
+}
+
+// measureDatabase asks once for each visit of a page. That runs commands in the database, which the audit log records.
+func (l *call) measureDatabase(r api.ResourceInfo) (m measurement, late bool) {
+	if known, ok := l.slow.value.(measurement); ok && known.usage != nil && l.slow.key == string(r.Process) {
 		return known, false
 	}
 	if !l.streams() && l.query("wait") == "" {
-		return nil, r.Process != ""
+		return m, r.Process != ""
 	}
-	usage, err := slowly(l, string(r.Process), func(ctx context.Context) (*api.ResourceUsage, error) {
-		return l.rack.Usage(ctx, l.app(), r)
+	deploys := l.deploys()
+	m, err := slowly(l, string(r.Process), func(ctx context.Context) (m measurement, err error) {
+		if m.usage, err = l.rack.Usage(ctx, l.app(), r); m.usage == nil || !deploys || len(r.Activity) == 0 {
+			return m, err
+		}
+		a, err := l.rack.Activity(ctx, l.app(), r)
+		if err != nil {
+			a.Notes = []string{err.Error()}
+		}
+		m.activity = &a
+		return m, nil
 	})
-	return usage, errors.Is(err, errLate)
+	return m, errors.Is(err, errLate)
+}
+
+// askEndSession ends a session of a database.
+func askEndSession(l *call) (*form, error) {
+	r, err := l.rack.Resource(l, l.app(), api.ResourceName(l.query("resource")))
+	if err != nil {
+		return nil, err
+	}
+	id, err := strconv.ParseUint(l.query("session"), 10, 64)
+	if err != nil {
+		return nil, api.Errorf(api.CodeInvalid, "choose a session on the page of %s", r.Name)
+	}
+	return &form{
+		Title: fmt.Sprintf("End session %d of %s", id, r.Name), Label: "End the session", Danger: true, Tab: "data",
+		Says:    "Its transaction is rolled back, its locks go, and its client gets an error.",
+		Back:    l.at("databases/" + url.PathEscape(string(r.Name))),
+		Command: l.command("resources top %s --end %d", r.Name, id), Basis: basis([]string{string(r.Process)}),
+		do: func() (outcome, error) {
+			return said(fmt.Sprintf("Session %d has ended.", id), l.rack.EndSession(l, l.app(), r, id))
+		},
+	}, nil
 }
 
 // askShowURL shows the URL of a database, with its password.

@@ -34,7 +34,7 @@ func addresses() map[string]string {
 	all := map[string]string{
 		"running": "apps/shop/deployments/D14", "failed": "apps/shop/deployments/D13",
 		"found": "apps/shop/logs?find=order&since=2026-01-31T09:00", "apps-why": "apps/shop/why?of=worker",
-		"missing": "apps/shpo", "sign-in": "sign-in",
+		"activity": "apps/shop/databases/database?wait=1", "missing": "apps/shpo", "sign-in": "sign-in",
 		"no-shell": "apps/shop/processes/pmoqgxmvayv/shell", "ended-shell": "apps/shop/processes/pendedended/shell",
 	}
 	name := strings.NewReplacer("{$}", "rack", "/{app}", "", "/{id}", "-one", "/{node}", "-one", "/{process}", "",
@@ -52,7 +52,8 @@ func addresses() map[string]string {
 // awaited is what pages say after their scripts have run.
 var awaited = map[string]string{"apps-processes-shell": "app@web", "no-shell": "has no shell", "apps": "% of a core",
 	"apps-domains": "leads", "risks": "no room", "drains": "loki", "apps-data": "uploads",
-	"apps-git": "from a fork", "apps-proposals": "Promote from staging", "apps-proposals-one": "Approve", "teams": "retail"}
+	"apps-databases-one": "waits for 7",
+	"apps-git":           "from a fork", "apps-proposals": "Promote from staging", "apps-proposals-one": "Approve", "teams": "retail"}
 
 // look opens a console in a browser, as an admin. It returns the address of the console.
 func look(t *testing.T, f *fakeRack) (*browser.Browser, string) {

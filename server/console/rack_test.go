@@ -248,7 +248,8 @@ func (f *fakeRack) ListServices(_ context.Context, r *pb.AppRequest) (*pb.Docume
 // ListResources has the URL only for those who may deploy.
 func (f *fakeRack) ListResources(ctx context.Context, _ *pb.AppRequest) (*pb.Documents, error) {
 	database := api.ResourceInfo{Name: "database", Type: "postgres", Status: "running", Node: "node-2",
-		Image: "postgres:17", Backup: &api.Backup{Status: api.BackupProved, Ended: f.ago(7 * time.Hour)}}
+		Image: "postgres:17", Backup: &api.Backup{Status: api.BackupProved, Ended: f.ago(7 * time.Hour)},
+		Process: "pdatabasedb", Activity: []string{"activity"}, End: []string{"end"}}
 	if f.tokens[secretOf(ctx)].Role != api.RoleViewer {
 		database.URL = "postgres://app:" + secretValue + "@database.shop:5432/app"
 	}
@@ -443,6 +444,9 @@ func (f *fakeRack) Session(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame]) 
 	if err != nil {
 		return err
 	}
+	if open.GetOpen().GetProcess() == "pdatabasedb" {
+		return f.database(stream, open.GetOpen())
+	}
 	if open.GetOpen().GetKind() == "exec" {
 		return f.shell(stream, open.GetOpen())
 	}
@@ -488,6 +492,28 @@ func (f *fakeRack) GetProcess(_ context.Context, r *pb.ObjectRequest) (*pb.Docum
 		}
 	}
 	return nil, pb.Error(api.Errorf(api.CodeNotFound, "process %q not found", r.GetId()))
+}
+
+// activity is what the database does: one session holds a lock, for which another waits.
+const activity = "limit\t3\t100\n" +
+	"session\t7\tapp\t10.44.1.7\tidle in transaction\t754000000\tUPDATE orders SET note = '" + hostile + "'\n" +
+	"session\t12\tapp\t10.44.2.9\tactive\t31000000\tALTER TABLE orders ADD COLUMN shipped_at timestamptz\n" +
+	"session\t13\tapp\t10.44.2.9\tidle\t0\t\n" +
+	"waits\t12\t7\n" +
+	"query\t120433\t912000000\tSELECT orders.id, orders.total, customers.name FROM orders JOIN customers ON " +
+	"customers.id = orders.customer_id WHERE lower(customers.email) = $1 ORDER BY orders.created_at DESC LIMIT $2\n" +
+	"query\t88\t4100000\tDELETE FROM carts WHERE updated_at < $1\n"
+
+// database answers the commands of the database. The end of a session counts as a change.
+func (f *fakeRack) database(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame], open *pb.Open) error {
+	if slices.Contains(open.GetCommand(), "end") {
+		f.mu.Lock()
+		f.changes = append(f.changes, change{method: "Session", request: open})
+		f.mu.Unlock()
+	} else if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Stdout{Stdout: []byte(activity)}}); err != nil {
+		return err
+	}
+	return stream.Send(&pb.Frame{Kind: &pb.Frame_Exit{Exit: &pb.Exit{}}})
 }
 
 // shell is a shell in a process. Commands are lines: "flood N" prints N bytes, "sleep" reads nothing more, and "exit N"

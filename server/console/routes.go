@@ -123,6 +123,7 @@ func actions() map[string]action {
 		"apps/{app}/domains/remove": deployer(askRemoveDomain),
 
 		"apps/{app}/data/url":            deployer(askShowURL),
+		"apps/{app}/data/end-session":    deployer(askEndSession),
 		"apps/{app}/data/backup":         deployer(askBackUp),
 		"apps/{app}/data/restore":        deployer(askRestore),
 		"apps/{app}/data/restore-time":   deployer(askRestoreTime),

@@ -71,6 +71,7 @@ func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
 	for _, line := range trafficLines(info.Traffic, true) {
 		s.Say("Clients will keep coming to node %s, by %s", n.Name, line)
 	}
+	s.sayLossesOn(ctx, rack, &info)
 	if !yes && !n.Draining && len(doc.Plan.Moves)+len(doc.Plan.Volumes) > 0 {
 		if err := s.Confirm(ctx, fmt.Sprintf("Drain node %s?", n.Name)); err != nil {
 			return err

@@ -30,6 +30,7 @@ func (s CLI) rebootCommand() *cobra.Command {
 				return shell.Usage("name the machines to reboot, or add --all; not both")
 			}
 			in.Machines, in.Confirm = args, func(names []string) error {
+				s.sayRebootLosses(ctx, names)
 				if yes {
 					return nil
 				}
@@ -72,4 +73,17 @@ func (s CLI) spreadCommand() *cobra.Command {
 			return s.Print(map[string]int{"moved": moved}, shell.Nothing)
 		},
 	})
+}
+
+// sayRebootLosses says what the databases on some machines lose when they switch. The reboot reports any error itself.
+func (s CLI) sayRebootLosses(ctx context.Context, names []string) {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return
+	}
+	for _, name := range names {
+		if info, err := rack.Node(ctx, name); err == nil { // a server may be no node
+			s.sayLossesOn(ctx, rack, &info)
+		}
+	}
 }

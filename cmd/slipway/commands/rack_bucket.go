@@ -125,6 +125,8 @@ func (s CLI) recoveryFields(r *api.Recovery) []string {
 	switch {
 	case r.Key == "":
 		key, state = "none; make one with: slipway rack bucket key", "none, so the rack cannot come back from the bucket"
+	case r.State.IsZero() && r.Former != "":
+		state = "none until all files are copied; meanwhile the rack would come back as life " + r.Former + " left it"
 	case r.State.IsZero():
 		state = "none yet, so the rack cannot come back from the bucket"
 	case r.StateKey != r.Key:

@@ -57,7 +57,7 @@ func (s CLI) resourcesCommand() *cobra.Command {
 			Example: "  slipway resources console database",
 			Run:     s.withResource(s.enterResource),
 		}),
-		s.addResourceCommand(),
+		s.addResourceCommand(), s.topResourceCommand(),
 		s.exportResourceCommand(), s.importResourceCommand(), s.copyResourceCommand(), s.moveResourceCommand(),
 		s.proxyResourceCommand(), s.failoverCommand(), s.upgradeResourceCommand(), s.passwordCommand(),
 		s.deleteResourceCommand(), s.backupResourceCommand(), s.backupsCommand(), s.restoreResourceCommand(),
@@ -77,7 +77,8 @@ func (s CLI) listResources(ctx context.Context) error {
 	return s.Print(resources, func() error {
 		var rows [][]string
 		for _, r := range resources {
-			rows = append(rows, []string{string(r.Name), r.Type, r.Status, nodeOf(&r), shell.OneLine(r.Waiting)})
+			rows = append(rows, []string{string(r.Name), r.Type, r.Status, nodeOf(&r),
+				shell.OneLine(cmp.Or(r.Waiting, r.Problem))})
 		}
 		return s.Table([]string{"RESOURCE", "TYPE", "STATUS", "NODE", "WAITS FOR"}, rows)
 	})
@@ -119,7 +120,7 @@ func (s CLI) describeResource(
 	}
 	return s.Print(r, func() error {
 		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "In the manifest", r.Written,
-			"Place", string(r.Place), "Status", r.Status, "Waits for", r.Waiting, "Image", r.Image,
+			"Place", string(r.Place), "Status", r.Status, "Problem", r.Problem, "Waits for", r.Waiting, "Image", r.Image,
 			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL,
 			"Password", s.passwordLine(r.Password), "Killed", r.Killed, "Backup", s.backupLine(r.Backup)},
 			slices.Concat(s.archiveLines(r.Archive), copiesLines(r), usageLines(r.Usage))...)...)

@@ -68,13 +68,13 @@ func afterLoss(ctx context.Context, rack *client.Client, app api.AppName, r, int
 		return nil, nil
 	}
 	lost := func(v api.VolumeStatus) bool {
-		return v.Service == r.Service() && v.Loss != nil && hasArchive(v.Resource)
+		return v.Service == r.Service() && v.Loss != nil && api.HasArchive(v.Resource)
 	}
 	if err != nil || !slices.ContainsFunc(volumes, lost) {
 		return nil, err
 	}
 	archive, err := rack.Archive(ctx, app, r)
-	if client.WithoutGenerations(err) {
+	if lacksArchive(err) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -84,6 +84,11 @@ func afterLoss(ctx context.Context, rack *client.Client, app api.AppName, r, int
 		return nil, err
 	}
 	return archiveOrBackup(&archive, &b, into)
+}
+
+// lacksArchive reports whether an error says that a rack is too old to keep the archive of a type of database.
+func lacksArchive(err error) bool {
+	return client.WithoutGenerations(err) || api.CodeOf(err) == api.CodeInvalid
 }
 
 // archiveOrBackup decides for afterLoss. b is empty if there is none. It refuses a backup that lacks known commits.
@@ -103,8 +108,6 @@ func archiveOrBackup(a *api.Archive, b *api.Backup, into api.ResourceName) (*api
 			"%s; to do without the rest: slipway resources restore %[1]s %[4]s%[5]s -a %[6]s", b.Resource,
 		api.FormatMoment(a.Through), api.FormatMoment(b.Created.Truncate(time.Second)), b.ID, to, b.App)
 }
-
-func hasArchive(kind string) bool { return kind == "postgres" || kind == "postgis" }
 
 // toPoint restores a moment of a resource. It makes no backup first: the archive has the data that it replaces.
 func (r restore) toPoint(ctx context.Context, from api.ResourceName, m api.When, yes bool) (restored, error) {
@@ -128,11 +131,11 @@ func (r restore) toPoint(ctx context.Context, from api.ResourceName, m api.When,
 func describeArchive(
 	ctx context.Context, rack *client.Client, app api.AppName, r *api.ResourceInfo,
 ) (*api.Archive, error) {
-	if !hasArchive(r.Type) || r.Service == "" && r.Status != "detached" {
+	if !api.HasArchive(r.Type) || r.Service == "" && r.Status != "detached" {
 		return nil, nil
 	}
 	a, err := rack.Archive(ctx, app, r.Name)
-	if client.WithoutGenerations(err) || api.CodeOf(err) == api.CodeNotFound {
+	if lacksArchive(err) || api.CodeOf(err) == api.CodeNotFound {
 		return nil, nil
 	}
 	return &a, err
@@ -162,7 +165,7 @@ func (s CLI) archiveLines(a *api.Archive) (lines []string) {
 			fmt.Sprintf("%s, %s, %s: %s", b.ID, s.Ago(b.Ended), b.Status, shell.OneLine(b.Message)), ": "))
 	}
 	if b := a.Stalled; b != nil {
-		lines = append(lines, "Problem", "its WAL is not archived: "+shell.OneLine(b.Message))
+		lines = append(lines, "Problem", "its changes are not archived: "+shell.OneLine(b.Message))
 	}
 	if b := a.BaseFailed; b != nil {
 		lines = append(lines, "Problem", "the last base backup has failed: "+shell.OneLine(b.Message))

@@ -17,7 +17,7 @@ func copiesLines(r api.ResourceInfo) []string {
 	if r.Copies == nil {
 		return nil
 	}
-	lines := []string{"Read URL", r.ReadURL, "Copies", fmt.Sprintf("%d of %d", len(r.Copies.Standbys)+1, r.Copies.Wanted)}
+	lines := []string{"Read URL", r.ReadURL, "Copies", fmt.Sprintf("%d of %d", r.Copies.InStep(), r.Copies.Wanted)}
 	for _, one := range r.Copies.Standbys {
 		text := fmt.Sprintf("%s, on node %s", one.Status, one.Node)
 		if one.Zone != "" {
@@ -31,6 +31,35 @@ func copiesLines(r api.ResourceInfo) []string {
 	return append(lines, "Failover", "not possible: "+r.Copies.Why)
 }
 
+// saySwitchLosses says what a database loses when a standby takes over, and reports whether that is anything. It says
+// nothing of a service that has no standbys.
+func (s CLI) saySwitchLosses(ctx context.Context, rack *client.Client, k api.ServiceKey) bool {
+	if k.Service.Resource().Service() != k.Service {
+		return false
+	}
+	r, err := rack.Resource(ctx, k.App, k.Service.Resource())
+	if err != nil { // the command says that, if it matters
+		return false
+	}
+	losses, err := rack.SwitchLosses(ctx, k.App, r)
+	if err != nil {
+		losses = []string{"it does not tell what that loses: unlogged tables become empty, and replication slots may go"}
+	}
+	for _, loss := range losses {
+		s.Say("%s of %s switches to a standby, and %s.", r.Name, k.App, shell.OneLine(loss))
+	}
+	return len(losses) > 0
+}
+
+// sayLossesOn is saySwitchLosses for the primaries on a node.
+func (s CLI) sayLossesOn(ctx context.Context, rack *client.Client, info *api.NodeInfo) {
+	for i := range info.Volumes {
+		if r := &info.Volumes[i]; len(r.Standbys) > 0 && r.Current.Node == info.Node.ID {
+			s.saySwitchLosses(ctx, rack, r.Key())
+		}
+	}
+}
+
 func (s CLI) failoverCommand() *cobra.Command {
 	force, yes := false, false
 	c := s.NewCommand(shell.Command{
@@ -38,7 +67,8 @@ func (s CLI) failoverCommand() *cobra.Command {
 		Args: shell.Between(1, 1),
 		Long: "The rack fails over by itself when that loses no commit. If it waits for a node that is gone for good, this\n" +
 			"lets the standby that is furthest take over. Commits that only the absent copies have are lost. Should\n" +
-			"their nodes come back, their data is kept for a day. Only admins may do this.",
+			"their nodes come back, their data is kept for a day. It also replaces a sick primary that the rack\n" +
+			"would keep; that loses nothing while the standbys are in step. Only admins may do this.",
 		Example: "  slipway resources failover database --force",
 		Run: func(ctx context.Context, args []string) error {
 			if !force {

@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -19,22 +20,28 @@ func (s CLI) restartCommand() *cobra.Command {
 
 // newRestartCommand returns the command for `restart` and `services restart`.
 func (s CLI) newRestartCommand(v shell.Command) *cobra.Command {
-	wait := true
+	wait, yes := true, false
 	v.Names = shell.ServiceNames
 	v.Long = "Replace every process of a service, or of all services, a few at a time, without dropping a request.\n" +
 		"The command ends when the new processes are ready and the old ones are gone."
 	v.Run = func(ctx context.Context, args []string) error {
-		return s.restart(ctx, api.ServiceName(shell.First(args)), wait)
+		return s.restart(ctx, api.ServiceName(shell.First(args)), wait, yes)
 	}
 	c := s.NewCommand(v)
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until every process is replaced")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if a database would lose something in its switch")
 	return c
 }
 
-func (s CLI) restart(ctx context.Context, service api.ServiceName, wait bool) error {
+func (s CLI) restart(ctx context.Context, service api.ServiceName, wait, yes bool) error {
 	rack, app, err := s.Open(ctx)
 	if err != nil {
 		return err
+	}
+	if s.saySwitchLosses(ctx, rack, api.ServiceKey{App: app, Service: service}) && !yes && shell.Terminal(s.In) != nil {
+		if err := s.Confirm(ctx, fmt.Sprintf("Restart %s?", service)); err != nil {
+			return err
+		}
 	}
 	err = s.Step("Restarting "+cmp.Or(string(service), string(app)), func() (string, error) {
 		old, err := s.copiesOf(ctx, rack, app, service)

@@ -155,5 +155,12 @@ func changed(from, to map[string]string) map[string]string {
 			out[name] = value
 		}
 	}
+	for name := range from { // a database for the tests has neither standbys nor a pooler
+		for _, ending := range []string{"_READ_URL", "_DIRECT_URL"} {
+			if resource, cut := strings.CutSuffix(name, ending); cut && to[name] == "" {
+				out[name] = to[resource+"_URL"]
+			}
+		}
+	}
 	return out
 }

@@ -33,6 +33,9 @@ func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error 
 		return err
 	}
 	owner := ownerOf(&v)
+	if len(v.Standbys) > 0 {
+		s.saySwitchLosses(ctx, rack, v.Key())
+	}
 	if !yes {
 		if err := s.Confirm(ctx, fmt.Sprintf("Move %s of %s off node %s? It stops for about as long as a restart takes.",
 			owner, v.App, v.Current.NodeName)); err != nil {
