@@ -19,6 +19,7 @@ part 1-rebuild SLIPWAY_BENCH_REBUILD ./e2e/real TestBenchRebuild
 part 1-push SLIPWAY_BENCH_PUSH ./e2e/real TestBenchPush
 part 3-repositories SLIPWAY_BENCH_REPOSITORIES ./server/git
 part 1-standbys SLIPWAY_BENCH_FAILOVER ./e2e/failover
+part 1-sick SLIPWAY_BENCH_SICK ./e2e/failover TestBenchSick
 part 2-scheduler SLIPWAY_BENCH_SCHEDULER ./scheduler
 part 3-state SLIPWAY_BENCH_STATE ./server
 part 3-troubles SLIPWAY_BENCH_TROUBLES ./server/troubles

@@ -59,7 +59,9 @@ func (s *ledgerApp) checkUsers(events []api.Event) {
 	s.ledger.mu.Lock()
 	defer s.ledger.mu.Unlock()
 	for _, e := range events {
-		if !slices.Contains([]string{"restore.done", "volume.reverted", "move.paused", "upgrade.paused"}, e.Type) {
+		files := e.Type == "restore.done" && !slices.ContainsFunc(events, // a database switches first, and is done later
+			func(other api.Event) bool { return other.Type == "restore.switched" && other.Object == e.Object })
+		if !files && !slices.Contains([]string{"restore.switched", "volume.reverted", "move.paused", "upgrade.paused"}, e.Type) {
 			continue
 		}
 		for _, c := range s.ledger.users {

@@ -95,7 +95,10 @@ func (l *ledger) order(c *container, p *fake.Process, script string) int {
 	function := script[strings.LastIndex(script, "\n")+1:]
 	settings := strings.ReplaceAll(script[max(0, strings.LastIndex(script, " settings=")):], `'\''`, "'")
 	switch name, _, _ := strings.Cut(function, " "); name {
-	case "invite", "sql":
+	case "invite", "sql", "inherit":
+		return 0
+	case "examine": // whatever else happens to a database here, it is never sick
+		fmt.Fprintln(p.Stdout, "0 f f")
 		return 0
 	case "pg_isready":
 		for _, other := range l.containers {
@@ -171,6 +174,9 @@ func (l *ledger) ask(id api.ProcessID, query string) (rows []string, err error) 
 	c := l.containers[id]
 	if c == nil || !c.runs() {
 		return nil, errors.New("connection refused")
+	}
+	if strings.Contains(query, "TO PROGRAM") {
+		return nil, nil
 	}
 	if strings.Contains(query, "pg_stat_wal_receiver") {
 		for _, primary := range l.containers {

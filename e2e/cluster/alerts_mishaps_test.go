@@ -45,6 +45,11 @@ func mishaps() []story {
 			{api.TroubleBackup, (*watched).brokenTable}, {api.TroubleVolume, (*watched).missingVolume},
 			{api.TroubleDatabase, (*watched).databaseWithoutANode},
 		}},
+		{"habits", 1, nil, []mishap{
+			{api.TroubleOperation, (*watched).heldRestore}, {api.TroubleConnections, (*watched).fullCache},
+			{api.TroubleFiles, (*watched).strayDatabase}, {api.TroublePort, (*watched).wrongPort},
+			{api.TroubleVariable, (*watched).gatedVariable},
+		}},
 	}
 }
 
@@ -299,4 +304,58 @@ func (r *watched) databaseWithoutANode() func() {
 	r.Must("nodes", "cordon", node)
 	r.stop("stopped")
 	return func() { r.Must("nodes", "uncordon", node) }
+}
+
+// heldRestore waits for a one-off that has the volume.
+func (r *watched) heldRestore() func() {
+	r.app("held", "    volumes: [/data]\n")
+	r.Must("volumes", "backup", "web", "-a", "held")
+	r.Must("run", "web", "--detach", "-a", "held", "--", "wait")
+	restore := r.CLI(r.T.Context(), "volumes", "restore", "web", "--no-backup", "--yes", "-a", "held")
+	r.must(restore.Start())
+	go func() { _ = restore.Wait() }() // it fails when the app is gone
+	return func() { r.Must("apps", "delete", "held", "--yes") }
+}
+
+func (r *watched) fullCache() func() {
+	r.BaseImages("redis")
+	deploy := func(clients int) {
+		r.Must("deploy", r.source(fmt.Sprintf(`resources: {cache: {type: redis, options: {version: 7, cpu: 20, settings: maxclients=10}}}
+services:
+  pool:
+    image: redis:7
+    command: [sh, -c, 'trap exit TERM; for n in $(seq %d); do redis-cli -u $CACHE_URL --user default BLPOP none 0 & done; wait']
+    resources: [cache]
+    scale: {cpu: 20, memory: 64}
+`, clients)), "-a", "crowded")
+	}
+	deploy(8)
+	return func() { deploy(1) }
+}
+
+func (r *watched) strayDatabase() func() {
+	r.app("stray", "")
+	file := filepath.Join(r.T.TempDir(), "app.db")
+	r.must(os.WriteFile(file, append([]byte("SQLite format 3\x00"), make([]byte, 8192)...), 0o644))
+	r.Must("cp", file, "web:/app.db", "-a", "stray")
+	return func() { r.Must("apps", "delete", "stray", "--yes") }
+}
+
+func (r *watched) wrongPort() func() {
+	r.Must("deploy", r.Source("misled", "services:\n  web:\n    build: .\n    port: 8001\n    environment: [PORT=8000]\n"+
+		"    health: {disable: true}\n    scale: {count: 1, cpu: 20, memory: 32}\n"), "-a", "misled")
+	return func() { r.app("misled", "") }
+}
+
+// gatedVariable is one that the rack does not deploy by itself.
+func (r *watched) gatedVariable() func() {
+	r.app("gated", "")
+	r.Must("env", "shared", "set", "HOW=old")
+	r.Must("env", "set", "MODE=@shared:HOW", "--promote", "-a", "gated")
+	r.Must("pipeline", "freeze", "--for", "1h", "-a", "gated")
+	r.Slipway("env", "shared", "set", "HOW=new", "--wait=false")
+	return func() {
+		r.Must("pipeline", "unfreeze", "-a", "gated")
+		r.Must("env", "set", "MODE=@shared:HOW", "--promote", "-a", "gated")
+	}
 }

@@ -13,7 +13,7 @@ import (
 func TestTheArchiveOfACopyFromBeforeTwoSwitches(t *testing.T) {
 	need.Long(t)
 	r := start(t, 1, 3, "mem: 128, durable: true")
-	r.write("slipway.yml", strings.Replace(manifest("mem: 128, durable: true"), "services:",
+	r.write("slipway.yml", strings.Replace(r.manifest("mem: 128, durable: true"), "services:",
 		"  copy: {type: postgres, options: {version: 15, cpu: 50, mem: 128}}\nservices:", 1))
 	r.Must("deploy", r.source, "-a", app)
 	r.whole(3)

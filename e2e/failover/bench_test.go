@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 const (
 	benchLosses   = 10
 	benchSwitches = 5
+	benchStalls   = 10
 	// pgbenchRun are the arguments of one of pgbenchRuns.
 	pgbenchRun  = "-n -c 4 -T 8"
 	pgbenchRuns = 3
@@ -82,4 +84,52 @@ func tps(t *testing.T, out string) float64 {
 	}
 	n, _ := strconv.ParseFloat(found[1], 64) // it has only digits
 	return n
+}
+
+// TestBenchSick measures the failover of a primary that still runs, and what looking for that costs.
+func TestBenchSick(t *testing.T) {
+	rows := bench.To(t, "SLIPWAY_BENCH_SICK")
+	r := startOnDisks(t, "15", 3, "mem: 256, durable: true")
+	var stalls, hangs []float64
+	for i := range benchStalls {
+		s := r.scene(i)
+		s.rested()
+		r.writes()
+		began := time.Now()
+		if i%2 == 0 {
+			s.freezeDisk()
+			stalls = append(stalls, firstAfterFailover(r.intact(), began).Seconds())
+		} else {
+			s.stopPostmaster()
+			hangs = append(hangs, firstAfterFailover(r.intact(), began).Seconds())
+		}
+	}
+	r.whole(3)
+	r.write("slipway.yml", strings.Split(r.manifest("mem: 256, durable: true"), "services:")[0])
+	r.Must("deploy", r.source, "-a", app)
+	size := func() api.Bytes {
+		a, err := r.Archive(t.Context(), app, "database")
+		r.check(err)
+		return a.Size
+	}
+	r.query("CHECKPOINT")
+	time.Sleep(20 * time.Second) // the last WAL of the writers is archived
+	before, since := size(), time.Now()
+	patroni := newPeers(t).stalledPatroni(r.source) // meanwhile the database is idle
+	idleFor := time.Since(since)
+	idle := float64(size()-before) / float64(api.KiB) / idleFor.Hours()
+
+	rows.Add("stalled_s", slices.Max(stalls), "s", "Patroni", patroni.Seconds(), fmt.Sprintf(
+		"frozen disk of the primary until the next commit; the slowest of %d; Patroni once, with its defaults, given up after %s",
+		len(stalls), patroniMax))
+	rows.Add("hung_s", slices.Max(hangs), "s", "limit", 20,
+		fmt.Sprintf("stopped postmaster until the first commit of its successor; the slowest of %d", len(hangs)))
+	rows.Add("idle_archive", idle, "KiB/h", "limit", 1024, fmt.Sprintf("growth of the archive of an idle durable database in %s",
+		idleFor.Round(time.Second)))
+}
+
+// firstAfterFailover returns how long after a time the newest timeline had its first commit.
+func firstAfterFailover(acks []ack, since time.Time) time.Duration {
+	newest := slices.MaxFunc(acks, func(a, b ack) int { return a.timeline - b.timeline }).timeline
+	return acks[slices.IndexFunc(acks, func(a ack) bool { return a.timeline == newest })].came.Sub(since)
 }

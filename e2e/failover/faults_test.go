@@ -15,7 +15,11 @@ import (
 	"slipway/e2e/rig"
 )
 
-var only = flag.Int("seed", -1, "cause the fault of this one seed instead of the usual ones")
+var (
+	only    = flag.Int("seed", -1, "cause the fault of this seed instead of the usual ones")
+	count   = flag.Int("seeds", 1, "with -seed, how many seeds follow each other")
+	version = flag.String("postgres", "15", "with -seed, the version of Postgres")
+)
 
 // scene is a database that is whole, before a fault.
 type scene struct {
@@ -43,20 +47,28 @@ var faults = []struct {
 	{"Postgres is killed", (*scene).killPostgres},
 	{"a node loses power in a planned switch", (*scene).breakSwitch},
 	{"the primary reaches the servers, but no standby", (*scene).cutFromStandbys},
+	{"the disk of the primary is frozen", watched((*scene).freezeDisk)},
+	{"the primary has no connections left", watched((*scene).crowdPrimary)},
+	{"the disk of the primary is slow", watched((*scene).slowDisk)},
+	{"the standbys have no connections left, and the primary loses power", watched((*scene).crowdStandbys)},
+	{"the disk of the primary is full", watched((*scene).fillDisk)},
+	{"the postmaster is stopped", watched((*scene).stopPostmaster)},
+	{"the rack is restored to before a failover", (*scene).restoreRack},
 }
 
 // TestFaults breaks a rack again and again. To repeat a seed: -args -seed N.
 func TestFaults(t *testing.T) {
 	need.Rack(t)
 	t.Parallel()
-	from, seeds, racks := 0, need.Size(3, 200), need.Size(1, 5)
+	from, seeds, versions := 0, need.Size(3, 102), need.Size([]string{"15"}, []string{"15", "18", "15", "18"})
 	if *only >= 0 {
-		from, seeds, racks = *only, 1, 1
+		from, seeds, versions = *only, *count, []string{*version}
 	}
-	for i := range racks {
-		t.Run(fmt.Sprint("rack ", i+1), func(t *testing.T) {
+	racks := len(versions)
+	for i, version := range versions {
+		t.Run(fmt.Sprintf("rack %d with Postgres %s", i+1, version), func(t *testing.T) {
 			t.Parallel()
-			r := start(t, 3, 3, "mem: 128, durable: true")
+			r := startOnDisks(t, version, 3, "mem: 192, durable: true, settings: max_connections=30")
 			for seed := from + i*seeds/racks; seed < from+(i+1)*seeds/racks; seed++ {
 				r.suffer(seed)
 			}
@@ -65,11 +77,18 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-func (r *rack) suffer(seed int) {
-	s := &scene{rack: r, Rand: rand.New(rand.NewPCG(uint64(seed), 0)), round: seed / len(faults), before: r.whole(3)}
+// scene waits until the database is whole.
+func (r *rack) scene(seed int) *scene {
+	s := &scene{rack: r, Rand: rand.New(rand.NewPCG(uint64(seed), 0)), before: r.whole(3)}
 	s.primary = r.node(s.before.Current.NodeName)
 	s.standbys = r.others(s.primary)
 	s.Shuffle(len(s.standbys), func(i, j int) { s.standbys[i], s.standbys[j] = s.standbys[j], s.standbys[i] })
+	return s
+}
+
+func (r *rack) suffer(seed int) {
+	s := r.scene(seed)
+	s.round = seed / len(faults)
 	fault, began := faults[seed%len(faults)], time.Now()
 	r.T.Logf("seed %d: %s (primary on %s)", seed, fault.name, s.primary.Name())
 	fault.inject(s)
@@ -109,7 +128,7 @@ func (s *scene) wait(limit time.Duration) {
 // takenOver waits until a standby has become the primary, and the writers beside the standbys go on.
 func (s *scene) takenOver() {
 	s.T.Helper()
-	s.Await("another primary", time.Minute, func() (string, bool) {
+	s.Await("another primary", 2*time.Minute, func() (string, bool) {
 		v, err := s.record()
 		return fmt.Sprintf("%+v %v", v, err), err == nil && v.Ready && v.Current.Number != s.before.Current.Number
 	})

@@ -7,20 +7,23 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"slipway/e2e/need"
+	"slipway/e2e/rig"
 )
 
-// backUpRack backs up the rack. What it returns loses the server, lets the writers go on, and restores the backup with
-// the files that the server had last.
+// backUpRack backs up the rack. What it returns loses the servers, lets the writers go on, and restores the backup with
+// the files that the first server had last.
 func (r *rack) backUpRack() (restore func(meanwhile func())) {
-	backup, key := filepath.Join(r.Dir, "rack.backup"), filepath.Join(r.Dir, "backup.key")
+	dir := r.T.TempDir()
+	backup, key := filepath.Join(dir, "rack.backup"), filepath.Join(dir, "backup.key")
 	r.check(os.WriteFile(key, []byte("correct horse battery staple\n"), 0o600))
 	r.Must("rack", "backup", backup, "--passphrase-file", key)
 	return func(meanwhile func()) {
-		server, saved := r.Servers()[0], filepath.Join(r.Dir, "saved")
-		server.Kill()
+		server, saved := r.Servers()[0], filepath.Join(dir, "saved")
+		for _, one := range r.Servers() {
+			one.Kill()
+		}
 		meanwhile()
 		r.check(os.Rename(server.Data, saved))
 		ran := func(out []byte, err error) {
@@ -32,11 +35,16 @@ func (r *rack) backUpRack() (restore func(meanwhile func())) {
 			"--dir", server.Data, "--advertise", server.Host.Addr().String()).CombinedOutput())
 		ran(exec.Command("cp", "-a", saved+"/registry", saved+"/sources", saved+"/vault", server.Data).CombinedOutput())
 		r.check(server.Start())
+		for _, other := range r.Servers()[1:] {
+			r.check(other.Replace())
+			r.check(other.Start())
+		}
 	}
 }
 
 // goesOnWithTheNewest checks that nothing replaces the data of a generation, and that the advice puts them into use.
-func (r *rack) goesOnWithTheNewest(generation int32) {
+// The rack does not do that itself, because the node of one copy is away.
+func (r *rack) goesOnWithTheNewest(generation int32, away *rig.Part) {
 	r.T.Helper()
 	advice := fmt.Sprintf("volumes revert database --generation %d -a %s", generation, app)
 	r.T.Log(r.says("status", "the servers have the roles of database wrong", "next: slipway "+advice))
@@ -50,13 +58,19 @@ func (r *rack) goesOnWithTheNewest(generation int32) {
 		}
 	}
 	r.T.Log(r.Must(append(strings.Fields(advice), "--yes")...))
+	r.writes(r.others(away)...)
+	r.check(away.PowerOn())
+	r.isRepaired()
+}
+
+// isRepaired checks that the database has every row, all its copies, and an archive that goes on.
+func (r *rack) isRepaired() {
+	r.T.Helper()
+	r.Launch()
 	r.writes()
 	r.intact()
 	r.whole(3)
-	r.Await("no trouble", 2*time.Minute, func() (string, bool) {
-		out, code := r.Slipway("status", "-a", app)
-		return out, code == 0
-	})
+	r.calm()
 	r.Must("resources", "backup", "database", "--base", "-a", app)
 	r.restoreLatest()
 }
@@ -66,29 +80,27 @@ func (r *rack) goesOnWithTheNewest(generation int32) {
 func TestAFailoverThatTheServersHaveForgotten(t *testing.T) {
 	need.Long(t)
 	r := start(t, 1, 3, "mem: 128, durable: true")
-	s := &scene{rack: r, before: r.whole(3)}
-	s.primary = r.node(s.before.Current.NodeName)
-	s.standbys = r.others(s.primary)
+	s := r.scene(0)
 	r.Must("resources", "backup", "database", "-a", app)
 	restore := r.backUpRack()
 	s.powerPrimary()
 	newest := r.whole(3).Current
+	third := r.others(s.primary, r.node(newest.NodeName))[0]
 	restore(func() {
 		r.check(s.primary.PowerOff())
 		r.writes(s.standbys...)
+		r.check(third.PowerOff())
 	})
 	r.check(s.primary.PowerOn())
-	r.goesOnWithTheNewest(newest.Number)
+	r.goesOnWithTheNewest(newest.Number, third)
 }
 
 // TestAnOldPrimaryDoesNotServeAForgetfulRack: it was away since the failover, so it takes its old role. The new one is
-// away at first, and does not start as a standby.
+// away at first, and does not start as a standby. When it is back, the rack goes on with it.
 func TestAnOldPrimaryDoesNotServeAForgetfulRack(t *testing.T) {
 	need.Long(t)
 	r := start(t, 1, 3, "mem: 128, durable: true")
-	s := &scene{rack: r, before: r.whole(3)}
-	s.primary = r.node(s.before.Current.NodeName)
-	s.standbys = r.others(s.primary)
+	s := r.scene(0)
 	r.Must("resources", "backup", "database", "-a", app)
 	r.Must("resources", "backup", "database", "--base", "-a", app)
 	restore := r.backUpRack()
@@ -109,5 +121,6 @@ func TestAnOldPrimaryDoesNotServeAForgetfulRack(t *testing.T) {
 		t.Fatalf("the latest moment was restored:\n%s", out)
 	}
 	r.check(newest.PowerOn())
-	r.goesOnWithTheNewest(v.Current.Number)
+	r.says("events --last 60", fmt.Sprintf("to %d, on node %s", v.Current.Number, newest.Name()))
+	r.isRepaired()
 }

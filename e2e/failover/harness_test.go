@@ -19,9 +19,9 @@ import (
 const app = "ledger"
 
 // manifest returns that of a database with some more options, and a writer on every node.
-func manifest(options string) string {
+func (r *rack) manifest(options string) string {
 	return `resources:
-  database: {type: postgres, options: {version: 15, cpu: 50, ` + options + `}}
+  database: {type: postgres, options: {version: ` + r.version + `, cpu: 50, ` + options + `}}
 services:
   writer:
     build: .
@@ -37,19 +37,36 @@ services:
 // rack is a rack with the ledger.
 type rack struct {
 	*rig.Test
-	source string
+	source, version string
+	// disks has the file system of the volumes of each node, if they have their own.
+	disks map[string]*disk
 }
+
+// threeNodes is the smallest rack for three copies.
+var threeNodes = rig.Config{Servers: 1, Nodes: 3}
 
 // start starts a rack, deploys the ledger, and waits for its first rows. data are the directories of its machines.
 func start(t *testing.T, servers, nodes int, options string, data ...string) *rack {
 	t.Helper()
-	r := &rack{Test: rig.Start(t, rig.Config{Servers: servers, Nodes: nodes, Data: data, Flags: []string{"--debug"}})}
+	return startWith(t, "15", rig.Config{Servers: servers, Nodes: nodes, Data: data}, options)
+}
+
+// startWith is start for a version of Postgres.
+func startWith(t *testing.T, version string, cfg rig.Config, options string) *rack {
+	t.Helper()
+	cfg.Flags = []string{"--debug"}
+	r := &rack{Test: rig.Start(t, cfg), version: version, source: t.TempDir()}
 	t.Cleanup(r.explain)
 	r.BaseImages("postgres")
-	r.source = t.TempDir()
+	if version != "15" {
+		r.CondaImage("postgres", "postgres", version, nil, "postgresql")
+	}
+	if strings.Contains(options, "pooler") {
+		r.BaseImages("pgbouncer")
+	}
 	r.check(programs.Build(r.source, "slipway/e2e/failover/writer"))
-	r.write("Dockerfile", "FROM postgres:15\nCOPY writer /\nENTRYPOINT []\nCMD [\"/writer\", \"/acks\"]\n")
-	r.write("slipway.yml", manifest(options))
+	r.write("Dockerfile", "FROM postgres:"+version+"\nCOPY writer /\nENTRYPOINT []\nCMD [\"/writer\", \"/acks\"]\n")
+	r.write("slipway.yml", r.manifest(options))
 	r.Must("deploy", r.source, "-a", app)
 	r.query("CREATE TABLE entries (name text PRIMARY KEY)")
 	r.writes()
@@ -58,12 +75,13 @@ func start(t *testing.T, servers, nodes int, options string, data ...string) *ra
 
 // explain logs what has happened to the database, if the test has failed.
 func (r *rack) explain() {
-	for _, command := range []string{"events --last 150", "ps --all", "logs -s resource-database --no-follow --since 3m"} {
+	for _, command := range []string{"events --last 80", "ps --all", "status",
+		"logs -s resource-database --no-follow --since 3m"} {
 		if r.T.Failed() {
 			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 			out, _ := r.CLI(ctx, append(strings.Fields(command), "-a", app)...).CombinedOutput() // it has the error too
 			cancel()
-			r.T.Logf("slipway %s\n%s", command, out)
+			r.T.Logf("slipway %s\n%s", command, out[max(0, len(out)-20_000):])
 		}
 	}
 }
@@ -112,6 +130,22 @@ func (r *rack) query(query string) (out string) {
 	return strings.TrimSpace(out)
 }
 
+// asApp runs a script with the variables of a writer, and returns its output and exit code.
+func (r *rack) asApp(script string) (string, int) {
+	r.T.Helper()
+	out, code := r.Slipway("exec", "writer", "-a", app, "--", "sh", "-c", script)
+	return strings.TrimSpace(out), code
+}
+
+// calm waits until the app has no trouble.
+func (r *rack) calm() {
+	r.T.Helper()
+	r.Await("no trouble", 2*time.Minute, func() (string, bool) {
+		out, code := r.Slipway("status", "-a", app)
+		return out, code == 0
+	})
+}
+
 // record returns what the rack knows about the database, if it answers soon.
 func (r *rack) record() (api.VolumeStatus, error) {
 	ctx, cancel := context.WithTimeout(r.T.Context(), 2*time.Second)
@@ -126,7 +160,7 @@ func (r *rack) record() (api.VolumeStatus, error) {
 // whole waits until the database has so many copies in step, and could fail over.
 func (r *rack) whole(copies int) (v api.VolumeStatus) {
 	r.T.Helper()
-	r.Await(fmt.Sprint(copies, " copies in step"), time.Minute, func() (string, bool) {
+	r.Await(fmt.Sprint(copies, " copies in step"), 3*time.Minute, func() (string, bool) {
 		var err error
 		if v, err = r.record(); err != nil || v.Replication == nil {
 			return fmt.Sprint(err), false
@@ -196,6 +230,12 @@ func readAcks(pattern string) (all []ack) {
 // ackFiles returns the pattern for the files of the writers on a node.
 func ackFiles(node *rig.Part) string {
 	return filepath.Join(node.Data, "node", "volumes", app+"*", "writer", "acks", "*")
+}
+
+// versionFiles counts the copies of the database that have data on a node.
+func (r *rack) versionFiles(node string) int {
+	files, _ := filepath.Glob(filepath.Join(r.node(node).Data, "node/volumes/*/resource-database/data/PG_VERSION")) // well formed
+	return len(files)
 }
 
 func (r *rack) acks() (all []ack) {

@@ -17,7 +17,7 @@ import (
 // deploy deploys the ledger with other options, and returns the output and the exit code.
 func (r *rack) deploy(options string) (string, int) {
 	r.T.Helper()
-	r.write("slipway.yml", manifest(options))
+	r.write("slipway.yml", r.manifest(options))
 	return r.Slipway("deploy", r.source, "-a", app)
 }
 
@@ -81,10 +81,7 @@ func TestADatabaseGainsStandbys(t *testing.T) {
 	r.writes()
 	t.Logf("the switch has paused the writers for %s", pause(r.intact(), began))
 	r.restart(r.whole(3))
-	r.Await("no trouble", time.Minute, func() (string, bool) {
-		out, code := r.Slipway("status", "-a", app)
-		return out, code == 0
-	})
+	r.calm()
 }
 
 // TestTheAdviceForALostPrimary: with two copies, the primary goes on alone and is then lost for good.

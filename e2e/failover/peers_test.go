@@ -17,6 +17,8 @@ type peers struct {
 	*hosts.Rig
 	t   *testing.T
 	dir string
+	// disk has the data of the first primary of Patroni.
+	disk *disk
 }
 
 func newPeers(t *testing.T) *peers {
@@ -28,12 +30,14 @@ func newPeers(t *testing.T) *peers {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
+	first := newDisk(t, filepath.Join(dir, "disk0"))
+	first.run("chown", "postgres", first.dir)
 	rig, err := hosts.New(hosts.Config{Dir: filepath.Join(dir, "rig"), Hosts: 4, Bound: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { rig.Close() })
-	return &peers{rig, t, dir}
+	return &peers{rig, t, dir, first}
 }
 
 // command returns a script for a host, which runs as the user postgres.
@@ -90,12 +94,30 @@ func (p *peers) byHand() func(args string) string {
 const patroniConfig = `{scope: bench, name: n%[1]d, etcd3: {host: "%[3]s:2379"},
 restapi: {listen: "%[2]s:8008", connect_address: "%[2]s:8008"},
 bootstrap: {dcs: {postgresql: {}}, pg_hba: [host all all all trust, host replication all all trust]},
-postgresql: {listen: "%[2]s:5432", connect_address: "%[2]s:5432", data_dir: %[4]s/d%[1]d, pgpass: %[4]s/pass%[1]d,
+postgresql: {listen: "%[2]s:5432", connect_address: "%[2]s:5432", data_dir: %[4]s/disk%[1]d/data, pgpass: %[4]s/pass%[1]d,
   parameters: {unix_socket_directories: ""},
   authentication: {superuser: {username: postgres}, replication: {username: replicator, password: bench}}}}`
 
+// patroniMax is how long a failover of Patroni is waited for.
+const patroniMax = 3 * time.Minute
+
 // patroni returns the pause of the writer in a directory, when the primary of Patroni loses its power.
 func (p *peers) patroni(writer string) time.Duration {
+	return p.patroniUnder(writer, func() {
+		if err := p.Host(0).PowerOff(); err != nil {
+			p.t.Fatal(err)
+		}
+	})
+}
+
+// stalledPatroni is patroni for a disk that freezes.
+func (p *peers) stalledPatroni(writer string) time.Duration {
+	defer p.disk.heal()
+	return p.patroniUnder(writer, p.disk.freeze)
+}
+
+// patroniUnder returns the time from a fault to the first commit of the next primary, or else patroniMax.
+func (p *peers) patroniUnder(writer string, fault func()) time.Duration {
 	etcd, servers := p.Host(3).Addr(), []string{}
 	p.serve(3, fmt.Sprintf("exec etcd --data-dir etcd --listen-client-urls http://%s:2379 --advertise-client-urls http://%[1]s:2379", etcd))
 	for i := range 3 {
@@ -115,18 +137,14 @@ func (p *peers) patroni(writer string) time.Duration {
 		p.t.Fatal(err)
 	}
 	go func() { _ = cmd.Wait() }() // as in serve
-	var acks []ack
-	timeline := func(number int) {
-		await.For(p.t, fmt.Sprint("a row of timeline ", number), 3*time.Minute, func() (string, bool) {
-			acks = readAcks(filepath.Join(p.dir, "acks", "*"))
-			return "", len(acks) > 0 && acks[len(acks)-1].timeline == number
-		})
-	}
-	timeline(1)
+	acks := func() []ack { return readAcks(filepath.Join(p.dir, "acks", "*")) }
+	await.For(p.t, "a row", patroniMax, func() (string, bool) { return "", len(acks()) > 0 })
 	began := time.Now()
-	if err := p.Host(0).PowerOff(); err != nil {
-		p.t.Fatal(err)
+	fault()
+	for ; time.Since(began) < patroniMax; time.Sleep(time.Second) { // the rows have their times
+		if all := acks(); all[len(all)-1].timeline > 1 {
+			return firstAfterFailover(all, began)
+		}
 	}
-	timeline(2)
-	return pause(acks, began)
+	return patroniMax
 }

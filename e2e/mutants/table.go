@@ -201,6 +201,8 @@ var Mutants = []Mutant{
 		"s.Status == StandbySync", ledger},
 	{"stay safe after a promotion", "raftstore/state/standby_switch.go", "c.setSafe(r, false) // the other",
 		"c.setSafe(r, hasSync(r)) // the other", ledger},
+	{"let a strict primary go on alone", "server/steps/standbys/step.go",
+		"Strict: p.x.Strict, Refusing: p.x.Refusing,", "", ledger},
 	{"fail over without asking every standby", "server/steps/standbys/switch.go",
 		"case (!fenced || !up) && !forced:\n\t\t\treturn nil",
 		"case !fenced && !forced:\n\t\t\tcmd.Fenced = append(cmd.Fenced, s.Number)\n\t\t\tcontinue", ledger},

@@ -30,6 +30,10 @@ var (
 		program: `MYSQL_PWD=$DATABASE_PASS $(command -v mariadb || echo mysql) -h $DATABASE_HOST -u $DATABASE_USER $DATABASE_NAME -NBe "$q"`,
 		create:  postgresEngine.create, insert: postgresEngine.insert, query: postgresEngine.query, version: "SELECT @@version",
 	}
+	mysqlEngine = engine{
+		kind: "mysql", image: "mysql", old: "8.4", options: "mem: 512", program: mariadbEngine.program,
+		create: mariadbEngine.create, insert: mariadbEngine.insert, query: mariadbEngine.query, version: mariadbEngine.version,
+	}
 	redisEngine = engine{
 		kind: "redis", image: "redis", old: "7", options: "mem: 64",
 		program: `REDISCLI_AUTH=$DATABASE_PASS redis-cli -e -h $DATABASE_HOST $q`,
@@ -163,7 +167,7 @@ func TestUpgradeOfPostgres(t *testing.T) {
 	need.Long(t)
 	r := start(t)
 	r.BaseImages("postgres")
-	r.condaImage("postgres", "postgres", "18", nil, "postgresql")
+	r.CondaImage("postgres", "postgres", "18", nil, "postgresql")
 	w := r.writers(postgresEngine, "upgraded")
 	first := w.server()
 	said, code := w.deployText(w.app, w.text("18"))
@@ -210,7 +214,7 @@ func TestUpgradeThatFails(t *testing.T) {
 	need.Long(t)
 	r := start(t)
 	r.BaseImages("postgres")
-	r.condaImage("postgres", "postgres", "18", nil, "postgresql")
+	r.CondaImage("postgres", "postgres", "18", nil, "postgresql")
 	w := r.writers(postgresEngine, "not-upgraded")
 	// The new version takes the schema, but sleeps when it loads the row.
 	w.ask("CREATE TABLE slow (n int CHECK (current_setting('server_version') < '16' OR pg_sleep(600) IS NULL)); INSERT INTO slow VALUES (1)")
@@ -246,12 +250,44 @@ func TestUpgradeThatFails(t *testing.T) {
 	w.Must("apps", "delete", w.app, "--yes")
 }
 
+// deafEntry starts a Postgres without telling it to listen on the network.
+const deafEntry = `#!/bin/sh
+set -e
+test "$1" = postgres || exec "$@"
+if [ "$(id -u)" = 0 ]; then
+	chown -R postgres "$PGDATA" && chmod 700 "$PGDATA"
+	exec su -s /bin/sh -c 'exec "$0" "$@"' -- postgres "$0" "$@"
+fi
+if [ ! -s "$PGDATA/PG_VERSION" ]; then
+	initdb --username="$POSTGRES_USER"
+	echo "CREATE DATABASE $POSTGRES_DB" | postgres --single postgres
+fi
+exec "$@"
+`
+
+// TestUpgradeThatNoClientReaches: the new image listens only inside its container, as the build of conda-forge does by
+// itself. So the upgrade is not done, and goes back.
+func TestUpgradeThatNoClientReaches(t *testing.T) {
+	need.Long(t)
+	r := start(t)
+	r.BaseImages("postgres")
+	r.CondaImage("postgres", "postgres", "18", map[string]string{"usr/local/bin/docker-entrypoint.sh": deafEntry},
+		"postgresql")
+	w := r.writers(postgresEngine, "unreached")
+	w.refuses("listens only inside its container", "resources", "upgrade", "database", "--version", "18", "--yes")
+	w.lostNothing("15")
+	if events := w.Must("events", "--last", "100", "-a", w.app); strings.Contains(events, "upgrade.done") {
+		t.Errorf("it was called done:\n%s", events)
+	}
+	w.Must("apps", "delete", w.app, "--yes")
+}
+
 // TestUpgradeOfRedis also changes the password, which the upgrade and the way back must keep.
 func TestUpgradeOfRedis(t *testing.T) {
 	need.Long(t)
 	r := start(t)
 	r.BaseImages("redis")
-	r.condaImage("redis", "redis", "8", nil, "redis-server")
+	r.CondaImage("redis", "redis", "8", nil, "redis-server")
 	w := r.writers(redisEngine, "upgraded-redis")
 	old := w.changesPassword()
 	w.upgrades("7", "8")
@@ -264,13 +300,9 @@ func TestUpgradeOfMySQL(t *testing.T) {
 	need.Long(t)
 	r := start(t)
 	for _, version := range []string{"8.4", "9"} {
-		r.condaImage("mariadb", "mysql", version, map[string]string{
-			"usr/local/bin/docker-entrypoint.sh": mysqlEntry, "usr/bin/.wh.mariadb": "", "usr/bin/.wh.mariadb-dump": "",
-		}, "mysql-server", "mysql-client")
+		r.MySQLImage(version)
 	}
-	e := mariadbEngine
-	e.kind, e.image, e.old, e.options = "mysql", "mysql", "8.4", "mem: 512"
-	w := r.writers(e, "upgraded-mysql")
+	w := r.writers(mysqlEngine, "upgraded-mysql")
 	old := w.changesPassword()
 	w.upgrades("8", "9")
 	w.isLockedOut(old)

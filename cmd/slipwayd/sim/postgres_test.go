@@ -18,9 +18,12 @@ type directory struct {
 	// astray means that its WAL has gone another way. It stays connected, and asks for the same part again and again.
 	astray bool
 	// The settings, which are those of a revision.
-	revision uint64
-	sync     []int32
-	source   api.ProcessID
+	revision         uint64
+	sync             []int32
+	source           api.ProcessID
+	strict, refusing bool
+	// timeline rises with each promotion.
+	timeline uint64
 }
 
 // postgres is a server that runs.
@@ -34,7 +37,18 @@ type postgres struct {
 	senders map[int32]int
 	waiting []int // their positions
 	streams bool
+	// stopped means that its postmaster takes no connections. crowded means that only the rack gets one.
+	stopped, crowded bool
 }
+
+// diskFault is what is wrong with the disk of a node.
+type diskFault string
+
+const (
+	frozen diskFault = "frozen"
+	slow   diskFault = "slow"
+	full   diskFault = "full"
+)
 
 // ledger is a model of a database with standbys, of its clients, and of the loops of the leaders. The step is the real one.
 type ledger struct {
@@ -45,6 +59,9 @@ type ledger struct {
 	// clients has the server to which the client on each node is connected. slow has the nodes whose standbys lag.
 	clients map[*node]api.ProcessID
 	slow    map[*node]bool
+	disks   map[*node]diskFault
+	// strict means that no commit may be acknowledged without a standby.
+	strict  bool
 	records int
 	// acked has the records that were acknowledged; the last of them was at position ackedAt.
 	acked   []int
@@ -102,7 +119,7 @@ func (l *ledger) boot() {
 
 func (l *ledger) start(n *node, p *proc) {
 	if l.directories[p.generation] == nil {
-		l.directories[p.generation] = &directory{}
+		l.directories[p.generation] = &directory{timeline: 1}
 		if r := recordOf(l.w.State.View()); r != nil && r.Move != nil && !r.Move.Switch && r.Move.Into.Number == p.generation {
 			moved := *l.directories[r.Older[0].Number] // it had no standby, so its files were copied
 			moved.wal = slices.Clone(moved.wal)
@@ -150,7 +167,10 @@ func (l *ledger) stream(s *postgres) {
 		return
 	}
 	more := from.wal[len(s.wal):]
-	if l.slow[s.node] {
+	s.timeline = from.timeline
+	if disk := l.disks[s.node]; disk == frozen || disk == full {
+		more = nil
+	} else if l.slow[s.node] || disk == slow {
 		more = more[:min(len(more), l.w.pick(8)/7)]
 	} else if l.w.pick(3) == 0 {
 		more = nil
@@ -164,12 +184,15 @@ func (l *ledger) write(n *node) {
 	s := l.servers[l.clients[n]]
 	if s == nil && n.up && n.server != nil && n.server.up && l.reachesServer(n) {
 		for p := range n.server.state.View().LiveOf(ledgerKey) {
-			if state.Endpoint(p) != "" {
+			if found := l.servers[p.ID]; state.Endpoint(p) != "" && found != nil && !found.stopped && !found.crowded {
 				l.clients[n] = p.ID
 			}
 		}
 	}
 	if s == nil || !n.up || s.standby || !l.reaches(n, s.node) || len(s.waiting) > 8 || l.w.pick(2) == 0 {
+		return
+	}
+	if disk := l.disks[s.node]; s.refusing || disk == frozen || disk == full || disk == slow && l.w.pick(100) > 0 {
 		return
 	}
 	l.append(s)
@@ -190,8 +213,12 @@ func (l *ledger) append(s *postgres) {
 func (l *ledger) acknowledge(s *postgres) {
 	for len(s.waiting) > 0 {
 		at := s.waiting[0]
-		if len(s.sync) > 0 && !slices.ContainsFunc(s.sync, func(number int32) bool { return s.senders[number] >= at }) {
+		confirmed := slices.ContainsFunc(s.sync, func(number int32) bool { return s.senders[number] >= at })
+		if !confirmed && (len(s.sync) > 0 || s.strict) {
 			return
+		}
+		if !confirmed && l.strict {
+			l.w.fail("%s on %s is strict, and acknowledges a commit alone", s.id, s.node.id)
 		}
 		if !l.hasAll(s.directory) {
 			l.w.fail("%s on %s acknowledges a commit, and lacks one that was acknowledged before", s.id, s.node.id)
@@ -250,8 +277,11 @@ func (l *ledger) send(s *Server, loop *leaderLoop, o standbys.Order) {
 			loop.watch.Answered(o, a, s.now())
 		}
 	}
-	s.later(3*time.Second, func() { answer(standbys.Answer{Problem: "no answer"}) })
-	took := time.Duration(l.w.pick(100)) * time.Millisecond
+	took, patience := time.Duration(l.w.pick(100))*time.Millisecond, 3*time.Second
+	if o.Kind == standbys.Write || o.Kind == standbys.Examine {
+		took, patience = took+l.writeTime(o), time.Minute
+	}
+	s.later(patience, func() { answer(standbys.Answer{Problem: "no answer"}) })
 	if l.w.faulty && l.w.pick(30) == 0 {
 		took = time.Duration(l.w.pick(20_000)) * time.Millisecond
 	}
@@ -261,6 +291,30 @@ func (l *ledger) send(s *Server, loop *leaderLoop, o standbys.Order) {
 			l.w.send(node, s.name, func() { answer(a) })
 		})
 	})
+}
+
+// writeTime returns how long a Write or an Examine takes.
+func (l *ledger) writeTime(o standbys.Order) time.Duration {
+	switch disk := l.disks[l.w.byID[o.Process.Node]]; {
+	case disk == frozen:
+		return time.Minute
+	case disk == slow:
+		return 8 * time.Second
+	case o.Kind == standbys.Examine && l.faultOf(o.Primary.ID, l.w.byID[o.Process.Node]) == standbys.Silent:
+		return standbys.WriteMax
+	}
+	return 0
+}
+
+// faultOf returns what a standby on a node finds when it examines a primary.
+func (l *ledger) faultOf(id api.ProcessID, from *node) standbys.Fault {
+	switch s := l.servers[id]; {
+	case s == nil || s.stopped || !l.reaches(from, s.node) || l.disks[s.node] == frozen || l.disks[s.node] == slow:
+		return standbys.Silent
+	case l.disks[s.node] == full:
+		return standbys.Unwritable
+	}
+	return standbys.NoFault
 }
 
 // carryOut does what the scripts do.
@@ -281,27 +335,48 @@ func (l *ledger) carryOut(o standbys.Order) (a standbys.Answer) {
 					Replayed: standbys.Position(s.senders[number]), Sync: slices.Contains(s.sync, number)})
 		}
 		a.Obeys, a.Position = slices.Equal(s.sync, o.Sync), standbys.Position(len(s.wal))
-	case o.Kind == standbys.Checkpoint:
+	case o.Kind == standbys.Write:
+		if l.disks[s.node] == full {
+			a.Fault = standbys.Unwritable
+		}
+	case s.stopped, l.disks[s.node] == frozen, l.disks[s.node] == full, l.disks[s.node] == slow && o.Kind == standbys.Examine:
+		a.Problem = "the script has failed"
+	case o.Kind == standbys.Checkpoint, o.Kind == standbys.Inherit:
+	case o.Kind == standbys.Examine:
+		a.Fault = l.faultOf(o.Primary.ID, s.node)
 	case o.Kind == standbys.Reach:
 		if from := l.servers[o.Primary.ID]; from == nil || !l.reaches(s.node, from.node) {
 			a.Problem = "no answer"
 		}
+	default:
+		return l.changeRole(s, o)
+	}
+	return a
+}
+
+// changeRole carries out Lead, Follow and Fence.
+func (l *ledger) changeRole(s *postgres, o standbys.Order) (a standbys.Answer) {
+	switch leads := o.Kind == standbys.Lead; {
+	case leads && s.standby && (o.Revision < s.revision || o.Safe):
+		a.Problem, a.WasStandby = api.ProblemForgotten, true
+	case !leads && !s.standby:
+		a.Problem, a.WasPrimary = "these data are those of a primary", true
 	case o.Revision < s.revision:
 		a.Problem, a.Newer = "it has newer roles", s.revision
 	default:
-		s.take(o)
-		if o.Kind == standbys.Lead && s.standby {
-			s.standby = false
+		if s.take(o); leads && s.standby {
+			s.standby, s.timeline = false, s.timeline+1
 			l.append(s) // the end of the recovery
 		}
 		l.stream(s)
 		a.Position = standbys.Position(len(s.wal))
 	}
+	a.Timeline = s.timeline
 	return a
 }
 
 func (s *postgres) take(o standbys.Order) {
-	s.revision, s.sync, s.source = o.Revision, o.Sync, ""
+	s.revision, s.sync, s.source, s.strict, s.refusing = o.Revision, o.Sync, "", o.Strict, o.Refusing
 	if o.Primary != nil {
 		s.source = o.Primary.ID
 	}
@@ -313,11 +388,10 @@ func (l *ledger) join(s *postgres, o standbys.Order) {
 		l.boot()
 		switch from := l.servers[o.Primary.ID]; {
 		case l.servers[s.id] != s || !s.joining:
-		case from == nil || !l.reaches(s.node, from.node):
-			*s.directory = directory{}
+		case from == nil || !l.reaches(s.node, from.node) || l.disks[s.node] != "":
 			s.node.exit(s.proc, 0, 1)
 		default:
-			*s.directory = directory{wal: slices.Clone(from.wal), standby: true}
+			*s.directory = directory{wal: slices.Clone(from.wal), standby: true, timeline: from.timeline}
 			s.take(o)
 			s.accept()
 		}

@@ -38,7 +38,7 @@ func TestStandbys(t *testing.T) {
 }
 
 func TestAStandbyThatIsConnectedAndTakesNothingIsClonedAnew(t *testing.T) {
-	l := newLedger(NewCluster(1, 3, 3), 3)
+	l := newLedger(NewCluster(1, 3, 3), 3, false)
 	l.awaitWhole(3)
 	number := recordOf(l.w.State.View()).Standbys[0].Number
 	l.directories[number].astray = true
@@ -49,15 +49,15 @@ func TestAStandbyThatIsConnectedAndTakesNothingIsClonedAnew(t *testing.T) {
 }
 
 // newLedger deploys a database with so many copies.
-func newLedger(w *World, copies int) *ledger {
+func newLedger(w *World, copies int, strict bool) *ledger {
 	l := &ledger{
 		w: w, directories: map[int32]*directory{}, servers: map[api.ProcessID]*postgres{}, leaders: map[*Server]*leaderLoop{},
-		clients: map[*node]api.ProcessID{}, slow: map[*node]bool{},
+		clients: map[*node]api.ProcessID{}, slow: map[*node]bool{}, disks: map[*node]diskFault{},
 	}
 	w.all = &strings.Builder{}
 	w.App(ledgerKey.App)
 	l.tick()
-	l.deploy(copies)
+	l.deploy(copies, strict)
 	return l
 }
 
@@ -66,7 +66,12 @@ func runLedger(seed uint64) *ledger {
 	r := &run{Config: Config{Servers: 3, Nodes: 3 + int(seed%3)}, apps: []api.AppName{ledgerKey.App}}
 	r.w = NewCluster(seed, r.Servers, r.Nodes)
 	w, copies := r.w, min(r.Nodes, []int{3, 3, 2, 4}[seed%4])
-	l := newLedger(w, copies)
+	strict := seed%5 == 0
+	l := newLedger(w, copies, strict)
+	l.awaitWhole(copies)
+	if l.strict = strict; seed%2 == 0 {
+		l.forget()
+	}
 	for round := 0; round < 4 && len(w.broken) == 0; round++ {
 		l.awaitWhole(copies)
 		w.faulty = true
@@ -75,16 +80,16 @@ func runLedger(seed uint64) *ledger {
 			l.awaitChange()
 		}
 		w.faulty = false
-		clear(l.slow)
+		l.heal()
 		r.calm()
 	}
 	l.awaitWhole(copies)
 	return l
 }
 
-func (l *ledger) deploy(copies int) {
+func (l *ledger) deploy(copies int, strict bool) {
 	spec, id := database(), l.w.rand.Release()
-	spec.Copies, spec.Scale.Ask.CPU = copies, api.MilliCPU(50+l.w.pick(2))
+	spec.Copies, spec.Strict, spec.Scale.Ask.CPU = copies, strict, api.MilliCPU(50+l.w.pick(2))
 	release := api.Release{ID: id, App: ledgerKey.App, Services: []api.ServiceSpec{spec},
 		ServiceDigests: map[api.ServiceName]string{spec.Name: "same"}}
 	l.w.Submit("ann", state.CreateRelease{Release: release}, func(state.Result) {
@@ -107,7 +112,7 @@ func (l *ledger) awaitChange() {
 func (l *ledger) fault(r *run, copies int) {
 	w := l.w
 	n, primary := w.nodes[w.pick(len(w.nodes))], w.byID[recordOf(w.State.View()).Current.Node]
-	switch w.pick(10) {
+	switch w.pick(14) {
 	case 0:
 		w.note("the standby on %s is slow: %t", n.id, !l.slow[n])
 		l.slow[n] = !l.slow[n]
@@ -126,12 +131,18 @@ func (l *ledger) fault(r *run, copies int) {
 	case 3:
 		w.Submit("ann", state.RestartService{Key: ledgerKey}, nil)
 	case 4:
-		l.deploy(copies)
+		l.deploy(copies, l.strict)
 	case 5:
 		r.nodeFault("power", primary)
 	case 6:
 		w.note("%s is cut off from the servers", primary.id)
 		w.Isolate(string(primary.id))
+	case 7, 8:
+		l.sicken(primary, sicknesses[w.pick(len(sicknesses))])
+	case 9:
+		l.sicken(n, sicknesses[w.pick(len(sicknesses))])
+	case 10:
+		l.heal()
 	default:
 		r.fault(ledgerFaults[w.pick(len(ledgerFaults))])
 	}

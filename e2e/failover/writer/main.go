@@ -3,14 +3,19 @@
 // the primary, and when it was sent and acknowledged.
 //
 // It waits for an answer for ever, unless PATIENCE is a duration. So it hangs if nobody resets its connection.
+//
+// With the arguments "hog", a variable and a number, it keeps so many connections to the URL in that variable instead,
+// as a pool does, until its input ends.
 package main
 
 import (
 	"context"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -20,6 +25,10 @@ import (
 const pause = 50 * time.Millisecond
 
 func main() {
+	if os.Args[1] == "hog" {
+		hog(os.Getenv(os.Args[2]), os.Args[3])
+		return
+	}
 	name := fmt.Sprint(os.Getenv("PROCESS"), "-", time.Now().UnixNano())
 	acks, err := os.Create(filepath.Join(os.Args[1], name))
 	if err != nil {
@@ -35,6 +44,24 @@ func main() {
 			log.Print(last)
 		}
 	}
+}
+
+func hog(url, count string) {
+	n, err := strconv.Atoi(count)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for range n {
+		go func() { // ends with the program
+			for ; ; time.Sleep(20 * pause) { // as a pool tries again
+				if conn, err := pgconn.Connect(context.Background(), url); err == nil {
+					_ = conn.WaitForNotification(context.Background()) // none comes, so it returns when the connection ends
+					conn.Conn().Close()
+				}
+			}
+		}()
+	}
+	_, _ = io.Copy(io.Discard, os.Stdin) // only its end matters
 }
 
 type writer struct {

@@ -1,4 +1,4 @@
-package rack
+package rig
 
 import (
 	"os"
@@ -19,7 +19,7 @@ import (
 const mysqlEntry = `#!/bin/sh
 set -e
 case $1 in -*) ;; *) exec "$@" ;; esac
-mkdir -p /run/mysqld && chown -R mysql /run/mysqld /var/lib/mysql
+mkdir -p /run/mysqld /var/lib/mysql && chown -R mysql /run/mysqld /var/lib/mysql
 set -- --no-defaults --user=mysql --datadir=/var/lib/mysql --skip-name-resolve "$@"
 if [ ! -d /var/lib/mysql/mysql ]; then
 	cat >/run/mysqld/first.sql <<END
@@ -35,9 +35,17 @@ fi
 exec mysqld "$@"
 `
 
-// condaImage pushes an image with the programs of packages of conda-forge, on top of the image of Debian's version.
+// MySQLImage pushes an image of a version of MySQL, which Debian does not have.
+func (r *Test) MySQLImage(version string) {
+	r.T.Helper()
+	r.CondaImage("mariadb", "mysql", version, map[string]string{
+		"usr/local/bin/docker-entrypoint.sh": mysqlEntry, "usr/bin/.wh.mariadb": "", "usr/bin/.wh.mariadb-dump": "",
+	}, "mysql-server", "mysql-client")
+}
+
+// CondaImage pushes an image with the programs of packages of conda-forge, on top of the image of Debian's version.
 // Its tag is their version. files are added to it, by their paths.
-func (r *rack) condaImage(base, name, version string, files map[string]string, packages ...string) {
+func (r *Test) CondaImage(base, name, version string, files map[string]string, packages ...string) {
 	r.T.Helper()
 	must := func(err error) {
 		r.T.Helper()
@@ -57,7 +65,8 @@ func (r *rack) condaImage(base, name, version string, files map[string]string, p
 	}
 	prefix := need.Conda(r.T, pinned...)
 	dir := r.T.TempDir()
-	archive := []string{"tar", "-cf", filepath.Join(dir, "layer"), "--exclude=include", "--exclude=*.a", "-C", "/", prefix[1:]}
+	archive := []string{"tar", "-cf", filepath.Join(dir, "layer"), "--exclude=include", "--exclude=*.a",
+		"-C", "/", prefix[1:]}
 	for path, text := range files {
 		must(os.MkdirAll(filepath.Dir(filepath.Join(dir, path)), 0o755))
 		must(os.WriteFile(filepath.Join(dir, path), []byte(text), 0o755))
