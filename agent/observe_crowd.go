@@ -69,8 +69,12 @@ func (w *processObserver) clients(ctx context.Context, a *api.Assignment) (all m
 func (w *processObserver) connections(ctx context.Context, a *api.Assignment) (used, limit int, err error) {
 	var said bytes.Buffer
 	x := runtime.ExecSpec{Args: a.Connections, Streams: runtime.Streams{Stdout: &said}, Limit: countMax}
-	if _, err := w.runtime.Exec(ctx, a.Process, x); err != nil {
+	code, err := w.runtime.Exec(ctx, a.Process, x)
+	if err != nil {
 		return 0, 0, err
+	}
+	if code == api.ExitFull {
+		return 0, 0, health.ErrFull
 	}
 	_, err = fmt.Fscan(&said, &used, &limit)
 	return used, limit, err

@@ -150,3 +150,6 @@ func counted(text string) int64 {
 }
 
 func microseconds(text string) time.Duration { return time.Duration(counted(text)) * time.Microsecond }
+
+// ExitFull is the exit code of ResourceInfo.Connections if the database has no connection left for that command.
+const ExitFull = 75

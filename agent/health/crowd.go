@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -21,6 +22,9 @@ const (
 	holdersMax          = 5
 )
 
+// ErrFull means that a database has refused a question, because it has no connection left.
+var ErrFull = errors.New("the database has no connection left")
+
 // CrowdWatch finds out when a database has no connections left. To count its sockets is cheap. To ask it needs a
 // command, so that is done only when it may be full. The zero value is ready to use.
 type CrowdWatch struct {
@@ -37,8 +41,11 @@ func (w *CrowdWatch) Look(now time.Time, clients map[string]int, ask func() (use
 		used += n
 	}
 	if w.fills(used) || used > 0 && now.Sub(w.asked) >= limitEvery {
-		if counted, limit, err := ask(); err == nil { // if it lets nobody in, the sockets tell
+		switch counted, limit, err := ask(); {
+		case err == nil:
 			used, w.limit = counted, limit
+		case errors.Is(err, ErrFull): // so it takes no more than it has
+			w.limit = used
 		}
 		w.asked = now
 	}

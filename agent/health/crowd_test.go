@@ -43,6 +43,16 @@ func TestACrowdComesAndGoes(t *testing.T) {
 	}
 }
 
+func TestADatabaseThatIsFullFromItsStart(t *testing.T) {
+	for refusal, full := range map[error]bool{ErrFull: true, errors.New("it has no client"): false} {
+		var w CrowdWatch
+		crowd := w.Look(time.Unix(1e9, 0), map[string]int{"10.0.0.1": 10}, func() (int, int, error) { return 0, 0, refusal })
+		if (crowd != nil) != full || full && crowd.Max != 10 {
+			t.Errorf("after %q, the crowd is %+v", refusal, crowd)
+		}
+	}
+}
+
 func TestClientsAreCountedByTheirAddress(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -1,5 +1,11 @@
 package tools
 
+import (
+	"strconv"
+
+	"slipway/api"
+)
+
 // redisLogin finds the password, if it has changed since the process started.
 const redisLogin = `present=/tmp/.slipway-password; test ! -s $present || REDISCLI_AUTH=$(cat $present)
 `
@@ -41,9 +47,10 @@ done
 		Console: "exec " + client + ` ${RESOURCE_HOST:+-h "$RESOURCE_HOST" -p "$RESOURCE_PORT"} $RESOURCE_TLS`,
 		Export:  export, Backup: export, Count: count(""),
 		Import: programs + script("common.sh", "receive.sh", "redis_import.sh"),
-		Connections: `n=$(` + client +
-			` info clients | tr -d '\r' | sed -n 's/^connected_clients://p') && echo "$((n - 1)) $(` + client +
-			` config get maxclients | tail -n 1)"`,
+		Connections: `said=$(` + client + ` info clients 2>&1)
+case $said in *'max number of clients'*) echo "$said" >&2; exit ` + strconv.Itoa(api.ExitFull) + `;; esac
+n=$(echo "$said" | tr -d '\r' | sed -n 's/^connected_clients://p') && test -n "$n" &&
+	echo "$((n - 1)) $(` + client + ` config get maxclients | tail -n 1)"`,
 		Try: load + count(" -p 6390"), Rehearse: load + count(" -p 6390") + `echo "dump|$lasting"`,
 		Serve: load, Ready: ready, Follow: follow,
 		// If the caller leaves, the part in brackets goes on. Otherwise the server would stay a replica.
