@@ -62,6 +62,26 @@ func TestTheRackDoesNotSwitchInCircles(t *testing.T) {
 	r.intact()
 }
 
+// TestAFailoverAfterALongStall: while all disks are frozen no failover helps. It comes when those of the standbys
+// return, although clients have taken every connection of the primary by then.
+func TestAFailoverAfterALongStall(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	r := startOnDisks(t, "15", 1, "mem: 128, durable: true, settings: max_connections=10")
+	s := r.scene(0)
+	for _, node := range append(r.others(s.primary), s.primary) {
+		r.disks[node.Name()].freeze()
+	}
+	r.says("status", "database cannot commit", "cannot write either")
+	s.wait(time.Minute)
+	for _, node := range r.others(s.primary) {
+		r.disks[node.Name()].heal()
+	}
+	s.replacedFor("the primary cannot serve")
+	r.disks[s.primary.Name()].heal()
+	r.intact()
+}
+
 // TestAStalledDiskWithoutStandbys is a trouble, for any type of database.
 func TestAStalledDiskWithoutStandbys(t *testing.T) {
 	need.Long(t)

@@ -151,7 +151,12 @@ func (c *copies) poll(ctx context.Context, o standbys.Order) (a standbys.Answer,
 }
 
 // writeQuery writes a block to the disk, as a table does that grows. Clones and rewinds leave out a file of that name.
-const writeQuery = `COPY (SELECT WHERE false) TO PROGRAM ` +
+//
+// A write that hangs on the disk cannot be ended, and keeps its connection. So the next one from the same address waits
+// for it on a lock, and gives up after standbys.WriteMax. Otherwise they would take the last connections.
+const writeQuery = `SET LOCAL lock_timeout = '5s';` +
+	`SELECT WHERE pg_advisory_xact_lock(hashtext('slipway'), hashtext(inet_client_addr()::text)) IS NULL;` +
+	`COPY (SELECT WHERE false) TO PROGRAM ` +
 	`'dd if=/dev/urandom of=pgsql_tmp.slipway.$$ bs=8k count=1 conv=fsync 2>/dev/null; ` +
 	`code=$?; rm -f pgsql_tmp.slipway.$$; exit $code'`
 
@@ -162,12 +167,17 @@ WHERE pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()`
 
 // write returns when the primary has written a block, and the WAL that it has now.
 func (c *copies) write(ctx context.Context, o standbys.Order) (standbys.Fault, error) {
-	const programFailed, flushEvery = "38000", 100 * time.Millisecond
+	const programFailed, stillLocked, flushEvery = "38000", "55P03", 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, hangMax)
 	defer cancel()
 	rows, err := c.ask(ctx, o, writeQuery+";"+commitQuery)
-	if failed, ok := errors.AsType[*pgconn.PgError](err); ok && failed.Code == programFailed {
-		return standbys.Unwritable, nil
+	if failed, ok := errors.AsType[*pgconn.PgError](err); ok {
+		switch failed.Code {
+		case programFailed:
+			return standbys.Unwritable, nil
+		case stillLocked:
+			return standbys.Silent, nil
+		}
 	}
 	if err != nil || len(rows) == 0 {
 		return standbys.NoFault, err
