@@ -111,8 +111,9 @@ generate:
 	GOBIN=$(CURDIR)/bin/tools $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.1
 	PATH=$(CURDIR)/bin/tools:$$PATH $(GO) generate ./api/pb
 
-## reference: docs/cli.md and docs/slipwayd.md, from the help of the commands
+## reference: docs/cli.md and docs/slipwayd.md from the help of the commands, and the description of the HTTP API
 reference:
+	UPDATE=1 $(GO) test -vet=off -count=1 -run '^TestDescription$$' ./server/httpapi
 	UPDATE=1 $(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/slipway ./cmd/slipwayd
 
 ## fmt: format the code

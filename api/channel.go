@@ -25,10 +25,27 @@ func ChannelKinds() []ChannelKind {
 		ChannelNtfy, ChannelPagerDuty, ChannelMail, ChannelHeartbeat}
 }
 
-// ChannelKey identifies a channel. App is "" for a channel of the whole rack.
+// ChannelKey identifies a channel. It is that of an app, of a team, or with neither of the whole rack.
 type ChannelKey struct {
-	App  AppName `json:"app,omitempty"`
-	Name string  `json:"name"`
+	App  AppName  `json:"app,omitempty"`
+	Name string   `json:"name"`
+	Team TeamName `json:"team,omitempty" since:"13"`
+}
+
+// Owner returns the name of its app, or "team:" and that of its team; "" for the rack.
+func (k ChannelKey) Owner() string {
+	if k.Team != "" {
+		return "team:" + string(k.Team)
+	}
+	return string(k.App)
+}
+
+// Object returns the object of its trouble. That of a team's channel is a trouble of the rack.
+func (k ChannelKey) Object() string {
+	if k.Team != "" {
+		return k.Name + "@" + string(k.Team)
+	}
+	return k.Name
 }
 
 // Command returns the command line of slipway alerts that does something with the channel.
@@ -37,10 +54,13 @@ func (k ChannelKey) Command(verb string) string {
 	if k.App != "" {
 		line += " -a " + string(k.App)
 	}
+	if k.Team != "" {
+		line += " --team " + string(k.Team)
+	}
 	return line
 }
 
-// Channel is where the rack sends messages about the troubles of one app, or about all.
+// Channel is where the rack sends messages about the troubles of one app, of the apps of a team, or about all.
 type Channel struct {
 	ChannelKey
 	Kind ChannelKind `json:"kind"`

@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // GitKind says which API a git host has. Later versions may add kinds.
 type GitKind string
@@ -55,6 +58,65 @@ type GitSettings struct {
 	// Wait holds a commit back until its other checks have passed. Checks names those that must be among them.
 	Wait   bool     `json:"wait,omitempty"`
 	Checks []string `json:"checks,omitempty"`
+	// Ignore names checks that do not count.
+	Ignore []string `json:"ignore,omitempty" since:"13"`
+	// Tag is a pattern such as "v*". With it, the app follows the highest tag that matches, and Branch is only for
+	// previews.
+	Tag string `json:"tag,omitempty" since:"13"`
+}
+
+// Follows names what an app deploys: "branch main", or "tags v*".
+func (s GitSettings) Follows() string {
+	if s.Tag != "" {
+		return "tags " + s.Tag
+	}
+	return "branch " + s.Branch
+}
+
+// AppPaths returns the patterns of the files that concern the app; none if all do.
+func (s GitSettings) AppPaths() []string {
+	if len(s.Paths) == 0 && s.Dir != "" {
+		return []string{s.Dir}
+	}
+	return s.Paths
+}
+
+// The reasons for the Problem of a connection, if it is not about the host or the repository.
+const (
+	ReasonNoBranch  Reason = "no_branch"
+	ReasonNoChecks  Reason = "no_checks"
+	ReasonStrayHook Reason = "stray_hook"
+)
+
+// Commit is a commit of a repository. Whoever commits chooses its texts.
+type Commit struct {
+	Hash  string `json:"hash,omitempty" since:"13"`
+	Title string `json:"title,omitempty" since:"13"`
+	// Author is an account, or else an e-mail address.
+	Author string `json:"author,omitempty" since:"13"`
+}
+
+// String returns words such as "commit 3f786850e3 of ann: Fix the cart".
+func (c Commit) String() string {
+	text := fmt.Sprintf("commit %.10s", c.Hash)
+	if c.Author != "" {
+		text += " of " + c.Author
+	}
+	if c.Title != "" {
+		text += ": " + c.Title
+	}
+	return text
+}
+
+// Commits is what a change brings, compared with the commit that is live.
+type Commits struct {
+	// List has the newest first. More counts those that it leaves out.
+	List []Commit `json:"list,omitempty" since:"13"`
+	More int      `json:"more,omitempty" since:"13"`
+	// Link is the page of the git host with the difference.
+	Link string `json:"link,omitempty" since:"13"`
+	// Problem says why List has only the commit of the build.
+	Problem string `json:"problem,omitempty" since:"13"`
 }
 
 // GitConnection lets an app follow a branch.
@@ -72,6 +134,10 @@ type GitConnection struct {
 	// Problem says why the repository cannot be read or told, and Failing since when.
 	Problem string    `json:"problem,omitempty"`
 	Failing time.Time `json:"failing,omitzero"`
+	Reason  Reason    `json:"reason,omitempty" since:"13"`
+	// PausedBy has paused it, at Paused. Commits then wait, unless somebody deploys one.
+	PausedBy string    `json:"paused_by,omitempty" since:"13"`
+	Paused   time.Time `json:"paused,omitzero" since:"13"`
 	// NoHook says why the host sends no webhooks; "" if it does. The rack finds changes without them, but later.
 	NoHook string `json:"no_hook,omitempty"`
 	// Ended is when it was disconnected. The rack then has a minute to give its statuses an end.
@@ -83,7 +149,7 @@ type GitRunStatus string
 
 // The statuses of a run. From RunLive on, they are final.
 const (
-	RunWaiting    GitRunStatus = "waiting" // for checks, an approval, or room for a preview
+	RunWaiting    GitRunStatus = "waiting" // for checks, the end of a pause, an approval, or room for a preview
 	RunQueued     GitRunStatus = "queued"  // the rack fetches the commit, or prepares the data of a preview
 	RunBuilding   GitRunStatus = "building"
 	RunHeld       GitRunStatus = "held" // it is built, and waits for the gates of the app
@@ -91,7 +157,7 @@ const (
 	RunLive       GitRunStatus = "live" // its deployment has succeeded
 	RunFailed     GitRunStatus = "failed"
 	RunBlocked    GitRunStatus = "blocked" // its checks have not passed
-	RunSkipped    GitRunStatus = "skipped" // it changes none of the paths
+	RunSkipped    GitRunStatus = "skipped" // it changes none of the paths, or its message asks for that
 	RunSuperseded GitRunStatus = "superseded"
 )
 
@@ -109,6 +175,10 @@ type GitRun struct {
 	Target AppName `json:"target"`
 	Branch string  `json:"branch"`
 	Commit string  `json:"commit"`
+	// Tag is that of the commit, if the app follows tags.
+	Tag string `json:"tag,omitempty" since:"13"`
+	// Skip means that its message has a mark such as [skip ci].
+	Skip bool `json:"skip,omitempty" since:"13"`
 	// Title is that of the commit or the pull request. Strangers may have written it.
 	Title  string `json:"title,omitempty"`
 	Author string `json:"author"`

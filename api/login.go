@@ -69,6 +69,10 @@ type LoginProvider struct {
 	GroupsClaim string `json:"groups_claim,omitempty"`
 	// Console is where browsers reach the console: "https://console.apps.example.com".
 	Console string `json:"console"`
+	// TrustEmail takes each address as verified. It is for a provider whose admins set them, and that does not say so.
+	TrustEmail bool `json:"trust_email,omitempty" since:"13"`
+	// Parameters are added to the address of the provider's page, as in a query: "prompt=consent&access_type=offline".
+	Parameters string `json:"parameters,omitempty" since:"13"`
 }
 
 // RedirectURL returns the address to which the provider sends browsers back.

@@ -9,9 +9,29 @@ type PreviewSettings struct {
 	Seed    string      `json:"seed,omitempty"`
 	Mask    string      `json:"mask,omitempty"`
 	Service ServiceName `json:"service,omitempty"`
-	// Variables has the names of the variables that previews get, except those of forks.
+	// Variables has the names of the variables that previews get. Those of forks get only the ones in Forks.
 	Variables []string `json:"variables,omitempty"`
+	Forks     []string `json:"forks,omitempty" since:"13"`
+	// Drafts gives a draft a preview too. Label is what a pull request needs to get one; "" for nothing.
+	Drafts bool   `json:"drafts,omitempty" since:"13"`
+	Label  string `json:"label,omitempty" since:"13"`
+	// Visitors says who may open them. In a request, "" keeps that as it is; otherwise it means anyone.
+	Visitors Visitors `json:"visitors,omitempty" since:"13"`
 }
+
+// Visitors says who may open a preview.
+type Visitors string
+
+// The kinds of visitors.
+const (
+	VisitorsAnyone Visitors = "anyone"
+	// VisitorsLogin are those who can sign in to the console, and see the app there.
+	VisitorsLogin Visitors = "login"
+)
+
+// ConsoleKey names the route of the console, and the servers as the forward auth of previews. No app can have such a
+// name.
+var ConsoleKey = ServiceKey{App: "_rack", Service: "console"}
 
 // PreviewStage is what the data of a preview still need.
 type PreviewStage string
@@ -40,6 +60,8 @@ type PullRequest struct {
 	Author string `json:"author"`
 	// Fork means that its commits come from another repository.
 	Fork bool `json:"fork,omitempty"`
+	// Unheeded means that somebody has approved its commit who, by the host, has no write access.
+	Unheeded bool `json:"unheeded,omitempty" since:"13"`
 }
 
 // PreviewInfo describes a pull request and its preview.

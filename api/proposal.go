@@ -81,6 +81,8 @@ type Proposal struct {
 	// Build is what it deploys; for a promotion, a build of the other app. Commit is the commit of that build.
 	Build  BuildID `json:"build,omitempty"`
 	Commit string  `json:"commit,omitempty"`
+	// Commits is only in the answer of GetProposal, and only if the build is another one than the live one.
+	Commits *Commits `json:"commits,omitempty" since:"13"`
 
 	// Diff has no values of variables. It and WhatIf are from the time when the proposal was made.
 	Diff     *ReleaseDiff `json:"diff,omitempty"`

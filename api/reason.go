@@ -85,3 +85,7 @@ func withReason(err error) *Error {
 		err = e.Err
 	}
 }
+
+// ReasonBadField is for a request in JSON with a mistake. The object of the error is its place, such as
+// "options.promote".
+const ReasonBadField Reason = "bad_field"

@@ -33,6 +33,8 @@ type RouteTable struct {
 	DrainingNodes []NodeID `json:"draining_nodes,omitzero"`
 	Draining      bool     `json:"draining,omitzero"`
 	Reconnect     bool     `json:"reconnect,omitzero"`
+	// Settings are those of the rack. The agent starts its router with them.
+	Settings RouterSettings `json:"settings,omitzero"`
 }
 
 // AddedHosts are more host names for the route of a service.

@@ -3,6 +3,8 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -62,22 +64,44 @@ func (f Formats) String() string { return fmt.Sprintf("%d to %d", max(f.Oldest, 
 
 // The roles of tokens for people and their programs.
 const (
-	RoleAdmin    = "admin"    // everything
-	RoleDeployer = "deployer" // everything inside its apps
-	RoleProposer = "proposer" // reads as a viewer, and proposes changes that a person must approve
-	RoleViewer   = "viewer"   // reads, without environment values
+	RoleAdmin     = "admin"      // everything
+	RoleTeamAdmin = "team-admin" // a deployer of its teams, who also sets their gates and gives access to them
+	RoleDeployer  = "deployer"   // everything inside its apps
+	RoleProposer  = "proposer"   // reads as a viewer, and proposes changes that a person must approve
+	RoleViewer    = "viewer"     // reads, without environment values
 )
 
 // UserRole reports whether tokens with the role belong to people, and not to machines of the rack.
-func UserRole(role string) bool {
-	return role == RoleAdmin || role == RoleDeployer || role == RoleProposer || role == RoleViewer
+func UserRole(role string) bool { return RoleRank(role) > 0 }
+
+// Roles returns the roles of users, the lowest first. Each may do all that the lower ones may.
+func Roles() []string {
+	return []string{RoleViewer, RoleProposer, RoleDeployer, RoleTeamAdmin, RoleAdmin}
+}
+
+// RoleRank orders the roles of users, from 1. It is 0 for all other texts.
+func RoleRank(role string) int { return slices.Index(Roles(), role) + 1 }
+
+// Access is a role for some apps and the apps of some teams. Without any, it is for all apps.
+type Access struct {
+	Role  string     `json:"role,omitempty" since:"13"`
+	Apps  []AppName  `json:"apps,omitempty" since:"13"`
+	Teams []TeamName `json:"teams,omitempty" since:"13"`
+}
+
+// Limited reports whether it is for some apps or teams only.
+func (g Access) Limited() bool { return len(g.Apps)+len(g.Teams) > 0 }
+
+// String returns words such as "proposer of shop,team blog".
+func (g Access) String() string {
+	return g.Role + " of " + cmp.Or(strings.Join(Token{Apps: g.Apps, Teams: g.Teams}.Scope(), ","), "all apps")
 }
 
 // Token is an access token without its secret.
 type Token struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
-	Role    string    `json:"role"`           // admin, deployer, viewer; join-server, join-agent
+	Role    string    `json:"role"`           // the highest that it has, see Roles; or join-server, join-agent
 	Apps    []AppName `json:"apps,omitempty"` // empty is all apps, unless it has Teams
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"`
@@ -90,6 +114,10 @@ type Token struct {
 	Teams []TeamName `json:"teams,omitempty"`
 	// Invited is until when its invitation can be accepted; zero if it has been, or if there was none.
 	Invited time.Time `json:"invited,omitzero"`
+	// Also are its lower roles, for other apps and teams. For each app, the highest role counts.
+	Also []Access `json:"also,omitempty"`
+	// Creator has created it, and so has seen its secret.
+	Creator string `json:"creator,omitempty"`
 }
 
 // Limited reports whether the token is for some apps or teams only.
@@ -104,4 +132,21 @@ func (t Token) Scope() (names []string) {
 		names = append(names, "team "+string(team))
 	}
 	return names
+}
+
+// Grants returns all roles of a token, the highest first.
+func (t Token) Grants() []Access {
+	return append([]Access{{Role: t.Role, Apps: t.Apps, Teams: t.Teams}}, t.Also...)
+}
+
+// Seen returns the token with all that it reaches in any role.
+func (t Token) Seen() Token {
+	for _, g := range t.Also {
+		if !g.Limited() || !t.Limited() {
+			t.Apps, t.Teams = nil, nil
+			break
+		}
+		t.Apps, t.Teams = slices.Concat(t.Apps, g.Apps), slices.Concat(t.Teams, g.Teams)
+	}
+	return t
 }

@@ -33,6 +33,7 @@ const (
 	TroubleUpgrade     TroubleKind = "upgrade"
 	TroubleAlert       TroubleKind = "alert"    // of a manifest
 	TroubleChannel     TroubleKind = "channel"  // for messages about troubles
+	TroubleLogin       TroubleKind = "login"    // its object is "provider"
 	TroubleVariable    TroubleKind = "variable" // its object is the reference to a shared value
 )
 
@@ -42,7 +43,7 @@ func TroubleKinds() []TroubleKind {
 		TroubleService, TroubleDatabase, TroubleStandby, TroubleNode, TroubleServer, TroubleBucket, TroubleDisk,
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
 		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
-		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort, TroubleConnections,
+		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort, TroubleConnections, TroubleLogin,
 	}
 }
 

@@ -36,6 +36,8 @@ type AppInfo struct {
 	Deployment DeploymentID `json:"deployment,omitempty"`
 	// Team owns the app; "" for none.
 	Team TeamName `json:"team,omitempty"`
+	// Role is that of the caller for this app. Only GetApp has it, and only for a token with several roles.
+	Role string `json:"role,omitempty"`
 	// ReleaseNumber is the number of Release: 4 for v4. Racks before 0.3 leave it out.
 	ReleaseNumber int `json:"release_number,omitempty"`
 	// Down are the services of a running app that should have copies, but of which none is ready or about to be.

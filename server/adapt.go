@@ -134,7 +134,8 @@ type callers struct{}
 
 func (callers) Actor(ctx context.Context) string                  { return auth.Actor(ctx) }
 func (callers) Visible(ctx context.Context, app api.AppName) bool { return auth.Visible(ctx, app) }
-func (callers) CanExec(ctx context.Context) bool                  { return auth.CanExec(ctx) }
+func (callers) CanExec(ctx context.Context, app api.AppName) bool { return auth.CanExec(ctx, app) }
+func (callers) Needs(ctx context.Context) string                  { return auth.Needs(ctx) }
 func (callers) IsAdmin(ctx context.Context) bool                  { return auth.IsAdmin(ctx) }
 
 func (callers) Pass(ctx context.Context) (token, pass string, link bool) { return auth.Pass(ctx) }

@@ -23,7 +23,9 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/auth"
 	"slipway/server/blobs/registry"
+	"slipway/server/calls"
 	"slipway/server/peers/raftlink"
+	"slipway/server/steps/reap"
 	"slipway/server/term"
 )
 
@@ -192,6 +194,10 @@ func (s *Server) reconfigure(ctx context.Context, rack state.Rack) error {
 			return err
 		}
 	}
+	if err := s.keepReleases(ctx); err != nil {
+		return err
+	}
+	rack = s.store.View().Rack()
 	next := rack
 	if s.cfg.Domain != "" && !rack.DomainSet {
 		next.Domain = s.cfg.Domain
@@ -203,6 +209,18 @@ func (s *Server) reconfigure(ctx context.Context, rack state.Rack) error {
 		return nil
 	}
 	return term.Tell(ctx, s.store, s.entry(state.ConfigureRack{Rack: next}))
+}
+
+// keepReleases gives the rack the flag of this server, if that keeps more releases than the default, and the rack has
+// no such setting. So a server that joins without the flag deletes nothing when it leads.
+func (s *Server) keepReleases(ctx context.Context) error {
+	v := s.store.View()
+	settings := v.Settings()
+	if v.Format() < state.FormatCompany || settings.KeepReleases != 0 || s.cfg.Releases.Count <= reap.ReleasesPerApp {
+		return nil
+	}
+	settings.KeepReleases = s.cfg.Releases.Count
+	return term.Tell(ctx, s.store, s.entry(state.PutSettings{Settings: settings}))
 }
 
 func (s *Server) entry(c state.Command) state.Entry {
@@ -238,6 +256,9 @@ func (s *Server) mayUseImages(user, password, repo, action string) error {
 	if err != nil {
 		return err
 	}
+	if who.Can(calls.Deploy) {
+		who = who.For(calls.Deploy)
+	}
 	if !imageRight(who, repo, action) || s.leftByOthers(who, repo) {
 		if (who.Role == auth.RoleViewer || who.Role == auth.RoleProposer) && action == registry.ActionPull {
 			return api.Errorf(api.CodeDenied, "token %q has the role %s, which may not pull %q; that needs the role %s",
@@ -262,8 +283,8 @@ func imageRight(who auth.Identity, repo, action string) bool {
 		return true
 	case auth.RoleNode:
 		return action == registry.ActionLogin || action == registry.ActionPull || action == registry.ActionPush && ofApp
-	case auth.RoleDeployer, auth.RoleProposer, auth.RoleViewer:
-		return action == registry.ActionLogin || action == registry.ActionPull && (!ofApp || who.Can(auth.RightDeploy) &&
+	case api.RoleTeamAdmin, auth.RoleDeployer, auth.RoleProposer, auth.RoleViewer:
+		return action == registry.ActionLogin || action == registry.ActionPull && (!ofApp || who.Can(calls.Deploy) &&
 			who.CanAccess(api.AppName(repo)))
 	}
 	return false

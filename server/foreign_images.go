@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/server/auth"
+	"slipway/server/calls"
 )
 
 // A repository has the name of its app. The images of a deleted app stay there while it can be restored, beside those
@@ -42,7 +43,7 @@ func (s *Server) foreignTag(repo, tag string) bool {
 func (s *Server) hideForeignTags(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, password, _ := r.BasicAuth()
-		if who, err := s.guard.Identify(password); err != nil || !who.Limited() {
+		if who, err := s.guard.Identify(password); err != nil || !who.For(calls.Deploy).Limited() {
 			next.ServeHTTP(w, r)
 			return
 		}

@@ -178,12 +178,13 @@ func TestLoginsAcrossServers(t *testing.T) {
 		t.Errorf("the login leads to %q", to)
 	}
 	r.open(browser, "/console/apps/shop", nil, 200, "ann@example.com")
-	r.open(browser, "/console/apps/blog", nil, 403, "does not reach")
+	r.open(browser, "/console/apps/blog", nil, 200, "It was never deployed")
 	r.open(phone, approved.String(), nil, 200, "The CLI is logged in")
 	if now, err := r.as("").DeviceLogin(ctx, d.Request); err != nil || !now.Approved || now.Secret != "" || len(phone) > 0 {
 		t.Errorf("after the approval: %+v, %v, cookies %v", now, err, phone)
 	}
 	r.open(phone, d.URL, nil, 409, "has been used")
+	r.refused("the variables of an app that she only sees", second(r.as(d.Secret).SetEnv(ctx, "blog", client.EnvChange{})), "")
 	who, err := r.as(d.Secret).Caller(ctx)
 	if err != nil || who.Role != api.RoleDeployer || !slices.Equal(who.Apps, []api.AppName{"shop"}) ||
 		*who.Person != (api.Person{Issuer: r.Issuer.Issuer(), Subject: "id-of-ann"}) {

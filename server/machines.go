@@ -176,7 +176,8 @@ func (m machines) CreateAdminToken(ctx context.Context, r *pb.AdminTokenRequest)
 		return nil, err
 	}
 	who, _ := auth.Caller(ctx)
-	return m.server.control.CreateAdminToken(ctx, strings.TrimPrefix(who.Name, "server/"), r)
+	reply, err := m.server.control.CreateAdminToken(ctx, strings.TrimPrefix(who.Name, "server/"), r)
+	return reply, pb.Error(err)
 }
 
 // removed reports whether a machine was removed, and must not get a new certificate.

@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
-	"slipway/server/auth"
+	"slipway/server/calls"
 )
 
 // metrics are the counters and histograms of the server. docs/metrics.md describes them.
@@ -119,7 +119,7 @@ func (s *Server) authorizeMetrics(next http.Handler) http.Handler {
 func (s *Server) mayReadMetrics(r *http.Request) bool {
 	if secret, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
 		who, err := s.guard.Identify(strings.TrimSpace(secret))
-		return err == nil && who.Can(auth.RightRead) && !who.Limited()
+		return err == nil && who.Can(calls.Read) && !who.For(calls.Read).Limited()
 	}
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	ip := net.ParseIP(host)

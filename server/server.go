@@ -32,6 +32,7 @@ import (
 	"slipway/server/blobs/objects"
 	"slipway/server/blobs/registry"
 	"slipway/server/blobs/vault"
+	"slipway/server/calls"
 	"slipway/server/capacity/pools"
 	"slipway/server/cloud/aws"
 	"slipway/server/console"
@@ -332,7 +333,7 @@ func (s *Server) serveGRPC() {
 	options := append(s.guard.ServerOptions(s.forward), grpc.ChainUnaryInterceptor(s.confirmReads),
 		grpc.Creds(forward.NewHandshakes(credentials.NewTLS(s.identity.Server()))), grpc.NumStreamWorkers(callWorkers))
 	s.grpc = grpc.NewServer(append(options, connOptions...)...)
-	pb.RegisterControlServer(s.grpc, s.control)
+	calls.Register(s.grpc, s.control.Handlers())
 	pb.RegisterAgentsServer(s.grpc, s.dispatch)
 	pb.RegisterMachinesServer(s.grpc, machines{server: s})
 }

@@ -19,6 +19,7 @@ import (
 	"slipway/server/console"
 	"slipway/server/convox"
 	"slipway/server/git"
+	"slipway/server/httpapi"
 	"slipway/server/peers/forward"
 )
 
@@ -104,6 +105,8 @@ func (s *Server) routes() http.Handler {
 		Log: s.cfg.Log.With("part", "console"), Read: s.cfg.ReadUpload, Uploads: filepath.Join(s.cfg.Dir, "console"),
 		Manual: s.cfg.Manual}))
 	mux.Handle("POST "+git.HookPath, s.git.Hooks(s.passHint))
+	mux.HandleFunc("GET "+state.PreviewGuardPath, s.control.GuardPreviews)
+	mux.Handle(httpapi.Path, httpapi.New(s.selfConn))
 	mux.Handle("/", convox.New(convox.Config{
 		Conn: s.selfConn, Sources: sourceFiles{s.sources, s}, Now: time.Now, Log: s.cfg.Log.With("part", "rest"),
 	}))

@@ -13,6 +13,7 @@ import (
 
 	"slipway/agent/router/routes"
 	"slipway/agent/router/targets"
+	"slipway/api"
 	"slipway/internal/isolation"
 )
 
@@ -86,7 +87,7 @@ func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http
 		return v.outside.RoundTrip(question)
 	}
 	ctx, key := question.Context(), rt.Verifier.Key
-	if err := v.gate.CheckService(rt.Key.App, key); err != nil {
+	if err := v.gate.CheckService(rt.Key.App, key); err != nil && key != api.ConsoleKey { // no manifest can name that
 		return nil, err
 	}
 	if own := v.table().Service(key); own != nil { // it may sleep, or scale by its requests

@@ -32,19 +32,24 @@ func NewWebhookSecret() string {
 
 // PutChannel adds a channel. It replaces the one with the same name, whose waiting messages go to the new target.
 func (c *Client) PutChannel(ctx context.Context, n NewChannel) (api.Channel, error) {
+	if err := c.checkCompany(ctx, n.Team != ""); err != nil {
+		return api.Channel{}, err
+	}
 	return one[api.Channel](c.rpc.PutChannel(ctx, &pb.PutChannelRequest{
-		App: string(n.App), Name: n.Name, Target: pb.Marshal(n.Target), Deployments: n.Deployments, RequestId: requestID(),
+		App: string(n.App), Team: string(n.Team), Name: n.Name, Target: pb.Marshal(n.Target), Deployments: n.Deployments,
+		RequestId: requestID(),
 	}))
 }
 
 // RemoveChannel removes a channel, with the messages that wait for it.
 func (c *Client) RemoveChannel(ctx context.Context, k api.ChannelKey) error {
-	return done(c.rpc.RemoveChannel(ctx, &pb.ChannelRequest{App: string(k.App), Name: k.Name, RequestId: requestID()}))
+	return done(c.rpc.RemoveChannel(ctx,
+		&pb.ChannelRequest{App: string(k.App), Team: string(k.Team), Name: k.Name, RequestId: requestID()}))
 }
 
 // TestChannel sends a message to a channel, and returns an error if the receiver does not take it.
 func (c *Client) TestChannel(ctx context.Context, k api.ChannelKey) error {
-	return done(c.rpc.TestChannel(ctx, &pb.ChannelRequest{App: string(k.App), Name: k.Name}))
+	return done(c.rpc.TestChannel(ctx, &pb.ChannelRequest{App: string(k.App), Team: string(k.Team), Name: k.Name}))
 }
 
 // Silence holds back messages about troubles for a time: those of an app, or of everything with "". trouble is a key or

@@ -32,6 +32,9 @@ func (c *Client) GitConnections(ctx context.Context, app api.AppName) ([]api.Git
 
 // ConnectGit lets an app follow a branch, or replaces the settings of its connection. The head is deployed.
 func (c *Client) ConnectGit(ctx context.Context, app api.AppName, s api.GitSettings) (api.GitInfo, error) {
+	if err := c.checkCompany(ctx, s.Tag != "" || len(s.Ignore) > 0); err != nil {
+		return api.GitInfo{}, err
+	}
 	return one[api.GitInfo](c.rpc.ConnectGit(ctx,
 		&pb.ConnectGitRequest{App: string(app), Settings: pb.Marshal(s), RequestId: requestID()}))
 }
@@ -39,6 +42,18 @@ func (c *Client) ConnectGit(ctx context.Context, app api.AppName, s api.GitSetti
 // DisconnectGit ends the connection of an app, and removes its previews. The app keeps running.
 func (c *Client) DisconnectGit(ctx context.Context, app api.AppName) error {
 	return done(c.rpc.DisconnectGit(ctx, &pb.AppRequest{App: string(app), RequestId: requestID()}))
+}
+
+// PauseGit holds back the commits that an app follows, or lets the newest one go.
+func (c *Client) PauseGit(ctx context.Context, app api.AppName, paused bool) error {
+	return done(c.rpc.PauseGit(ctx, &pb.PauseGitRequest{App: string(app), Paused: paused, RequestId: requestID()}))
+}
+
+// VisitPreview returns an address that lets a browser in to a page of a preview behind the login. It works for a
+// minute.
+func (c *Client) VisitPreview(ctx context.Context, preview api.AppName, page string) (string, error) {
+	reply, err := c.rpc.VisitPreview(ctx, &pb.VisitPreviewRequest{App: string(preview), Url: page})
+	return reply.GetUrl(), pb.FromError(err)
 }
 
 // DeployBranch starts a run for the head of a branch, whatever its paths are; "" is the branch that the app follows.
@@ -58,6 +73,9 @@ func (c *Client) DeployPull(ctx context.Context, app api.AppName, pull int) (api
 func (c *Client) EnablePreviews(
 	ctx context.Context, app api.AppName, s api.PreviewSettings, set map[string]string, unset []string,
 ) error {
+	if err := c.checkCompany(ctx, s.Visitors == api.VisitorsLogin || s.Label != "" || len(s.Forks) > 0); err != nil {
+		return err
+	}
 	return done(c.rpc.SetPreviews(ctx, &pb.SetPreviewsRequest{
 		App: string(app), Settings: pb.Marshal(s), Set: set, Unset: unset, RequestId: requestID(),
 	}))

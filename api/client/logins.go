@@ -14,6 +14,9 @@ func (c *Client) Logins(ctx context.Context) (api.LoginSettings, error) {
 
 // PutLoginProvider sets the provider through which people log in, and returns it with its defaults.
 func (c *Client) PutLoginProvider(ctx context.Context, p api.LoginProvider, secret string) (api.LoginProvider, error) {
+	if err := c.checkCompany(ctx, p.TrustEmail || p.Parameters != ""); err != nil {
+		return p, err
+	}
 	return one[api.LoginProvider](c.rpc.PutLoginProvider(ctx,
 		&pb.PutLoginProviderRequest{Provider: pb.Marshal(p), ClientSecret: secret, RequestId: requestID()}))
 }
@@ -96,4 +99,9 @@ func (c *Client) DenyDeviceLogin(ctx context.Context, request string) error {
 // LogInJob exchanges the ID token of a CI job for a short token. Another call by the same job extends it.
 func (c *Client) LogInJob(ctx context.Context, idToken string) (Login, error) {
 	return loginOf(c.rpc.LogInJob(ctx, &pb.LogInJobRequest{IdToken: idToken}))
+}
+
+// BlockPerson is RemovePerson for an e-mail address that may never have logged in.
+func (c *Client) BlockPerson(ctx context.Context, address string) error {
+	return done(c.rpc.RemovePerson(ctx, &pb.LoginNameRequest{Name: address, Block: true, RequestId: requestID()}))
 }

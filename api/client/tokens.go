@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -16,11 +17,13 @@ func (c *Client) Tokens(ctx context.Context) ([]api.Token, error) {
 // NewToken has the parameters of a new token.
 type NewToken struct {
 	Name string
-	Role string        // api.RoleAdmin, api.RoleDeployer or api.RoleViewer
+	Role string        // one of api.Roles
 	Apps []api.AppName // empty means all apps, unless it has Teams
 	Life time.Duration // 0 means that it never expires
 	// Teams are those whose apps it reaches in addition to Apps.
 	Teams []api.TeamName
+	// Also are more roles, for other apps and teams.
+	Also []api.Access
 }
 
 func (t NewToken) request() *pb.CreateTokenRequest {
@@ -33,18 +36,24 @@ func (t NewToken) request() *pb.CreateTokenRequest {
 	for _, team := range t.Teams {
 		r.Teams = append(r.Teams, string(team))
 	}
+	for _, g := range t.Also {
+		r.Also = append(r.Also, pb.Marshal(g))
+	}
 	return r
 }
 
 // Invite creates a token whose secret nobody knows, and returns a link to the console. SignIn gives the secret to
 // whoever has the link, once. A second invitation with the same name replaces the first.
 func (c *Client) Invite(ctx context.Context, t NewToken) (Pass, error) {
+	if err := c.checkCompany(ctx, len(t.Also) > 0); err != nil {
+		return Pass{}, err
+	}
 	return passOf(c.rpc.Invite(ctx, t.request()))
 }
 
 // CreateToken creates a token and returns its secret, which cannot be shown again.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (token api.Token, secret string, err error) {
-	if err := c.checkKnowsTeams(ctx, len(t.Teams) > 0); err != nil {
+	if err := cmp.Or(c.checkKnowsTeams(ctx, len(t.Teams) > 0), c.checkCompany(ctx, len(t.Also) > 0)); err != nil {
 		return api.Token{}, "", err
 	}
 	reply, err := c.rpc.CreateToken(ctx, t.request())

@@ -9,6 +9,7 @@
 // Nouns travel as documents: the JSON form of the Go type named beside the field. That form
 // is the only one they have outside memory: the CLI prints it, the HTTP API serves it and the
 // store keeps it, so that there is one encoding to document, to test and to keep compatible.
+// server/calls has each call with these types and its right, and a test holds this file against that.
 
 package pb
 
@@ -187,6 +188,90 @@ func (*GetRackRequest) Descriptor() ([]byte, []int) {
 	return file_control_proto_rawDescGZIP(), []int{3}
 }
 
+type ApplyRackRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	File          []byte                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`                                                                                 // rackfile.File
+	Secrets       map[string]string      `protobuf:"bytes,2,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // their values, by reference; without one, the rack keeps the value that it has
+	Prune         bool                   `protobuf:"varint,3,opt,name=prune,proto3" json:"prune,omitempty"`                                                                              // remove what the sections of the file lack
+	DryRun        bool                   `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                                                              // only say what would change
+	IfPlan        string                 `protobuf:"bytes,5,opt,name=if_plan,json=ifPlan,proto3" json:"if_plan,omitempty"`                                                               // the digest of a plan; if the changes are others now, none is made
+	RequestId     string                 `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplyRackRequest) Reset() {
+	*x = ApplyRackRequest{}
+	mi := &file_control_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplyRackRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplyRackRequest) ProtoMessage() {}
+
+func (x *ApplyRackRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplyRackRequest.ProtoReflect.Descriptor instead.
+func (*ApplyRackRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ApplyRackRequest) GetFile() []byte {
+	if x != nil {
+		return x.File
+	}
+	return nil
+}
+
+func (x *ApplyRackRequest) GetSecrets() map[string]string {
+	if x != nil {
+		return x.Secrets
+	}
+	return nil
+}
+
+func (x *ApplyRackRequest) GetPrune() bool {
+	if x != nil {
+		return x.Prune
+	}
+	return false
+}
+
+func (x *ApplyRackRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *ApplyRackRequest) GetIfPlan() string {
+	if x != nil {
+		return x.IfPlan
+	}
+	return ""
+}
+
+func (x *ApplyRackRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type ListNodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -195,7 +280,7 @@ type ListNodesRequest struct {
 
 func (x *ListNodesRequest) Reset() {
 	*x = ListNodesRequest{}
-	mi := &file_control_proto_msgTypes[4]
+	mi := &file_control_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -207,7 +292,7 @@ func (x *ListNodesRequest) String() string {
 func (*ListNodesRequest) ProtoMessage() {}
 
 func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[4]
+	mi := &file_control_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -220,7 +305,7 @@ func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesRequest.ProtoReflect.Descriptor instead.
 func (*ListNodesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{4}
+	return file_control_proto_rawDescGZIP(), []int{5}
 }
 
 type EventsRequest struct {
@@ -238,7 +323,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_control_proto_msgTypes[5]
+	mi := &file_control_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -250,7 +335,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[5]
+	mi := &file_control_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -263,7 +348,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{5}
+	return file_control_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EventsRequest) GetApp() string {
@@ -309,7 +394,7 @@ type ListAppsRequest struct {
 
 func (x *ListAppsRequest) Reset() {
 	*x = ListAppsRequest{}
-	mi := &file_control_proto_msgTypes[6]
+	mi := &file_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -321,7 +406,7 @@ func (x *ListAppsRequest) String() string {
 func (*ListAppsRequest) ProtoMessage() {}
 
 func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[6]
+	mi := &file_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -334,7 +419,7 @@ func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsRequest.ProtoReflect.Descriptor instead.
 func (*ListAppsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{6}
+	return file_control_proto_rawDescGZIP(), []int{7}
 }
 
 type AppRequest struct {
@@ -348,7 +433,7 @@ type AppRequest struct {
 
 func (x *AppRequest) Reset() {
 	*x = AppRequest{}
-	mi := &file_control_proto_msgTypes[7]
+	mi := &file_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -360,7 +445,7 @@ func (x *AppRequest) String() string {
 func (*AppRequest) ProtoMessage() {}
 
 func (x *AppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[7]
+	mi := &file_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -373,7 +458,7 @@ func (x *AppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppRequest.ProtoReflect.Descriptor instead.
 func (*AppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{7}
+	return file_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AppRequest) GetApp() string {
@@ -405,7 +490,7 @@ type ListTeamsRequest struct {
 
 func (x *ListTeamsRequest) Reset() {
 	*x = ListTeamsRequest{}
-	mi := &file_control_proto_msgTypes[8]
+	mi := &file_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -417,7 +502,7 @@ func (x *ListTeamsRequest) String() string {
 func (*ListTeamsRequest) ProtoMessage() {}
 
 func (x *ListTeamsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[8]
+	mi := &file_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -430,7 +515,7 @@ func (x *ListTeamsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTeamsRequest.ProtoReflect.Descriptor instead.
 func (*ListTeamsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{8}
+	return file_control_proto_rawDescGZIP(), []int{9}
 }
 
 type PutTeamRequest struct {
@@ -444,7 +529,7 @@ type PutTeamRequest struct {
 
 func (x *PutTeamRequest) Reset() {
 	*x = PutTeamRequest{}
-	mi := &file_control_proto_msgTypes[9]
+	mi := &file_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -456,7 +541,7 @@ func (x *PutTeamRequest) String() string {
 func (*PutTeamRequest) ProtoMessage() {}
 
 func (x *PutTeamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[9]
+	mi := &file_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -469,7 +554,7 @@ func (x *PutTeamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTeamRequest.ProtoReflect.Descriptor instead.
 func (*PutTeamRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{9}
+	return file_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PutTeamRequest) GetTeam() []byte {
@@ -503,7 +588,7 @@ type TeamRequest struct {
 
 func (x *TeamRequest) Reset() {
 	*x = TeamRequest{}
-	mi := &file_control_proto_msgTypes[10]
+	mi := &file_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -515,7 +600,7 @@ func (x *TeamRequest) String() string {
 func (*TeamRequest) ProtoMessage() {}
 
 func (x *TeamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[10]
+	mi := &file_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -528,7 +613,7 @@ func (x *TeamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeamRequest.ProtoReflect.Descriptor instead.
 func (*TeamRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{10}
+	return file_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TeamRequest) GetTeam() string {
@@ -555,7 +640,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_control_proto_msgTypes[11]
+	mi := &file_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -567,7 +652,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[11]
+	mi := &file_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -580,7 +665,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{11}
+	return file_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MetricsRequest) GetApp() string {
@@ -608,7 +693,7 @@ type GitHostRequest struct {
 
 func (x *GitHostRequest) Reset() {
 	*x = GitHostRequest{}
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -620,7 +705,7 @@ func (x *GitHostRequest) String() string {
 func (*GitHostRequest) ProtoMessage() {}
 
 func (x *GitHostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[12]
+	mi := &file_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -633,7 +718,7 @@ func (x *GitHostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GitHostRequest.ProtoReflect.Descriptor instead.
 func (*GitHostRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{12}
+	return file_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GitHostRequest) GetHost() []byte {
@@ -668,7 +753,7 @@ type ConnectGitRequest struct {
 
 func (x *ConnectGitRequest) Reset() {
 	*x = ConnectGitRequest{}
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +765,7 @@ func (x *ConnectGitRequest) String() string {
 func (*ConnectGitRequest) ProtoMessage() {}
 
 func (x *ConnectGitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[13]
+	mi := &file_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +778,7 @@ func (x *ConnectGitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectGitRequest.ProtoReflect.Descriptor instead.
 func (*ConnectGitRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{13}
+	return file_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ConnectGitRequest) GetApp() string {
@@ -731,7 +816,7 @@ type GitRunRequest struct {
 
 func (x *GitRunRequest) Reset() {
 	*x = GitRunRequest{}
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +828,7 @@ func (x *GitRunRequest) String() string {
 func (*GitRunRequest) ProtoMessage() {}
 
 func (x *GitRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[14]
+	mi := &file_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +841,7 @@ func (x *GitRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GitRunRequest.ProtoReflect.Descriptor instead.
 func (*GitRunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{14}
+	return file_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GitRunRequest) GetApp() string {
@@ -794,6 +879,162 @@ func (x *GitRunRequest) GetRequestId() string {
 	return ""
 }
 
+type PauseGitRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Paused        bool                   `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseGitRequest) Reset() {
+	*x = PauseGitRequest{}
+	mi := &file_control_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseGitRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseGitRequest) ProtoMessage() {}
+
+func (x *PauseGitRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseGitRequest.ProtoReflect.Descriptor instead.
+func (*PauseGitRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *PauseGitRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *PauseGitRequest) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+func (x *PauseGitRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type VisitPreviewRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"` // the preview
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"` // a page of it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VisitPreviewRequest) Reset() {
+	*x = VisitPreviewRequest{}
+	mi := &file_control_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VisitPreviewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VisitPreviewRequest) ProtoMessage() {}
+
+func (x *VisitPreviewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VisitPreviewRequest.ProtoReflect.Descriptor instead.
+func (*VisitPreviewRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *VisitPreviewRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *VisitPreviewRequest) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+type VisitPreviewReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"` // works for a minute; it sets a cookie, and leads to the page
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VisitPreviewReply) Reset() {
+	*x = VisitPreviewReply{}
+	mi := &file_control_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VisitPreviewReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VisitPreviewReply) ProtoMessage() {}
+
+func (x *VisitPreviewReply) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VisitPreviewReply.ProtoReflect.Descriptor instead.
+func (*VisitPreviewReply) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *VisitPreviewReply) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
 type SetPreviewsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
@@ -807,7 +1048,7 @@ type SetPreviewsRequest struct {
 
 func (x *SetPreviewsRequest) Reset() {
 	*x = SetPreviewsRequest{}
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -819,7 +1060,7 @@ func (x *SetPreviewsRequest) String() string {
 func (*SetPreviewsRequest) ProtoMessage() {}
 
 func (x *SetPreviewsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[15]
+	mi := &file_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -832,7 +1073,7 @@ func (x *SetPreviewsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPreviewsRequest.ProtoReflect.Descriptor instead.
 func (*SetPreviewsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{15}
+	return file_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetPreviewsRequest) GetApp() string {
@@ -883,7 +1124,7 @@ type DomainsRequest struct {
 
 func (x *DomainsRequest) Reset() {
 	*x = DomainsRequest{}
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -895,7 +1136,7 @@ func (x *DomainsRequest) String() string {
 func (*DomainsRequest) ProtoMessage() {}
 
 func (x *DomainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[16]
+	mi := &file_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -908,7 +1149,7 @@ func (x *DomainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainsRequest.ProtoReflect.Descriptor instead.
 func (*DomainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{16}
+	return file_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DomainsRequest) GetApp() string {
@@ -951,7 +1192,7 @@ type MoveDomainRequest struct {
 
 func (x *MoveDomainRequest) Reset() {
 	*x = MoveDomainRequest{}
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -963,7 +1204,7 @@ func (x *MoveDomainRequest) String() string {
 func (*MoveDomainRequest) ProtoMessage() {}
 
 func (x *MoveDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[17]
+	mi := &file_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -976,7 +1217,7 @@ func (x *MoveDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDomainRequest.ProtoReflect.Descriptor instead.
 func (*MoveDomainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{17}
+	return file_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MoveDomainRequest) GetApp() string {
@@ -1006,7 +1247,7 @@ type MoveResourceRequest struct {
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	Resource      string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
 	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`     // "aws" or "rack"
-	Step          string                 `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"` // an managed.MoveStep; "" only describes the move
+	Step          string                 `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"` // a managed.MoveStep; "" only describes the move
 	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1014,7 +1255,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1267,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[18]
+	mi := &file_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1280,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{18}
+	return file_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MoveResourceRequest) GetApp() string {
@@ -1091,7 +1332,7 @@ type ObjectRequest struct {
 
 func (x *ObjectRequest) Reset() {
 	*x = ObjectRequest{}
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1103,7 +1344,7 @@ func (x *ObjectRequest) String() string {
 func (*ObjectRequest) ProtoMessage() {}
 
 func (x *ObjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[19]
+	mi := &file_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1116,7 +1357,7 @@ func (x *ObjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectRequest.ProtoReflect.Descriptor instead.
 func (*ObjectRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{19}
+	return file_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ObjectRequest) GetApp() string {
@@ -1168,7 +1409,7 @@ type PointRequest struct {
 
 func (x *PointRequest) Reset() {
 	*x = PointRequest{}
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1421,7 @@ func (x *PointRequest) String() string {
 func (*PointRequest) ProtoMessage() {}
 
 func (x *PointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[20]
+	mi := &file_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1434,7 @@ func (x *PointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PointRequest.ProtoReflect.Descriptor instead.
 func (*PointRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{20}
+	return file_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PointRequest) GetApp() string {
@@ -1245,7 +1486,7 @@ type AppBackupRequest struct {
 
 func (x *AppBackupRequest) Reset() {
 	*x = AppBackupRequest{}
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1257,7 +1498,7 @@ func (x *AppBackupRequest) String() string {
 func (*AppBackupRequest) ProtoMessage() {}
 
 func (x *AppBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[21]
+	mi := &file_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1270,7 +1511,7 @@ func (x *AppBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppBackupRequest.ProtoReflect.Descriptor instead.
 func (*AppBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{21}
+	return file_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AppBackupRequest) GetApp() string {
@@ -1321,7 +1562,7 @@ type RestoreBackupRequest struct {
 
 func (x *RestoreBackupRequest) Reset() {
 	*x = RestoreBackupRequest{}
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1333,7 +1574,7 @@ func (x *RestoreBackupRequest) String() string {
 func (*RestoreBackupRequest) ProtoMessage() {}
 
 func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[22]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1346,7 +1587,7 @@ func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackupRequest.ProtoReflect.Descriptor instead.
 func (*RestoreBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{22}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RestoreBackupRequest) GetApp() string {
@@ -1392,7 +1633,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1404,7 +1645,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[23]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1417,7 +1658,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{23}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *VolumeRequest) GetApp() string {
@@ -1477,7 +1718,7 @@ type RestoreVolumeRequest struct {
 
 func (x *RestoreVolumeRequest) Reset() {
 	*x = RestoreVolumeRequest{}
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1730,7 @@ func (x *RestoreVolumeRequest) String() string {
 func (*RestoreVolumeRequest) ProtoMessage() {}
 
 func (x *RestoreVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[24]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1743,7 @@ func (x *RestoreVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RestoreVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{24}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RestoreVolumeRequest) GetApp() string {
@@ -1561,7 +1802,7 @@ type UpgradeResourceRequest struct {
 
 func (x *UpgradeResourceRequest) Reset() {
 	*x = UpgradeResourceRequest{}
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1573,7 +1814,7 @@ func (x *UpgradeResourceRequest) String() string {
 func (*UpgradeResourceRequest) ProtoMessage() {}
 
 func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[25]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1586,7 +1827,7 @@ func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResourceRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeResourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{25}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *UpgradeResourceRequest) GetApp() string {
@@ -1637,7 +1878,7 @@ type ChangePasswordRequest struct {
 
 func (x *ChangePasswordRequest) Reset() {
 	*x = ChangePasswordRequest{}
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1890,7 @@ func (x *ChangePasswordRequest) String() string {
 func (*ChangePasswordRequest) ProtoMessage() {}
 
 func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1903,7 @@ func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePasswordRequest.ProtoReflect.Descriptor instead.
 func (*ChangePasswordRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ChangePasswordRequest) GetApp() string {
@@ -1701,7 +1942,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1954,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1967,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -1744,7 +1985,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1756,7 +1997,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1769,7 +2010,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -1823,7 +2064,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1835,7 +2076,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1848,7 +2089,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -1870,7 +2111,7 @@ type SetRecoveryKeyRequest struct {
 
 func (x *SetRecoveryKeyRequest) Reset() {
 	*x = SetRecoveryKeyRequest{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +2123,7 @@ func (x *SetRecoveryKeyRequest) String() string {
 func (*SetRecoveryKeyRequest) ProtoMessage() {}
 
 func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +2136,7 @@ func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecoveryKeyRequest.ProtoReflect.Descriptor instead.
 func (*SetRecoveryKeyRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SetRecoveryKeyRequest) GetRecipient() string {
@@ -1927,7 +2168,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1939,7 +2180,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1952,7 +2193,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 type PutAWSRequest struct {
@@ -1966,7 +2207,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1978,7 +2219,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1991,7 +2232,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -2024,7 +2265,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +2277,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +2290,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -2070,7 +2311,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2082,7 +2323,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2095,7 +2336,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -2130,7 +2371,7 @@ type RunJobRequest struct {
 
 func (x *RunJobRequest) Reset() {
 	*x = RunJobRequest{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2383,7 @@ func (x *RunJobRequest) String() string {
 func (*RunJobRequest) ProtoMessage() {}
 
 func (x *RunJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2396,7 @@ func (x *RunJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunJobRequest.ProtoReflect.Descriptor instead.
 func (*RunJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RunJobRequest) GetApp() string {
@@ -2190,7 +2431,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2443,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2456,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GetJobRequest) GetApp() string {
@@ -2249,7 +2490,7 @@ type QueueRequest struct {
 
 func (x *QueueRequest) Reset() {
 	*x = QueueRequest{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2502,7 @@ func (x *QueueRequest) String() string {
 func (*QueueRequest) ProtoMessage() {}
 
 func (x *QueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2515,7 @@ func (x *QueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRequest.ProtoReflect.Descriptor instead.
 func (*QueueRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *QueueRequest) GetQueue() []byte {
@@ -2303,7 +2544,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2556,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2569,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -2370,7 +2611,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2623,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2636,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -2435,7 +2676,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2447,7 +2688,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2460,7 +2701,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -2531,7 +2772,7 @@ type BeginRestoreRequest struct {
 
 func (x *BeginRestoreRequest) Reset() {
 	*x = BeginRestoreRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2784,7 @@ func (x *BeginRestoreRequest) String() string {
 func (*BeginRestoreRequest) ProtoMessage() {}
 
 func (x *BeginRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2556,7 +2797,7 @@ func (x *BeginRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestoreRequest.ProtoReflect.Descriptor instead.
 func (*BeginRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *BeginRestoreRequest) GetApp() string {
@@ -2641,7 +2882,7 @@ type OperationRequest struct {
 
 func (x *OperationRequest) Reset() {
 	*x = OperationRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2653,7 +2894,7 @@ func (x *OperationRequest) String() string {
 func (*OperationRequest) ProtoMessage() {}
 
 func (x *OperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2666,7 +2907,7 @@ func (x *OperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationRequest.ProtoReflect.Descriptor instead.
 func (*OperationRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *OperationRequest) GetApp() string {
@@ -2711,7 +2952,7 @@ type CloseNetworkRequest struct {
 
 func (x *CloseNetworkRequest) Reset() {
 	*x = CloseNetworkRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2723,7 +2964,7 @@ func (x *CloseNetworkRequest) String() string {
 func (*CloseNetworkRequest) ProtoMessage() {}
 
 func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2736,7 +2977,7 @@ func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseNetworkRequest.ProtoReflect.Descriptor instead.
 func (*CloseNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CloseNetworkRequest) GetApp() string {
@@ -2785,7 +3026,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2797,7 +3038,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2810,7 +3051,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -2848,7 +3089,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +3101,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +3114,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -2922,7 +3163,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2934,7 +3175,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2947,7 +3188,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -2982,7 +3223,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2994,7 +3235,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3007,7 +3248,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -3041,7 +3282,7 @@ type SourcePiece struct {
 
 func (x *SourcePiece) Reset() {
 	*x = SourcePiece{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3053,7 +3294,7 @@ func (x *SourcePiece) String() string {
 func (*SourcePiece) ProtoMessage() {}
 
 func (x *SourcePiece) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3066,7 +3307,7 @@ func (x *SourcePiece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcePiece.ProtoReflect.Descriptor instead.
 func (*SourcePiece) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SourcePiece) GetSha256() []byte {
@@ -3096,7 +3337,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3108,7 +3349,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3121,7 +3362,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -3169,7 +3410,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3181,7 +3422,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3194,7 +3435,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -3229,7 +3470,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3241,7 +3482,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3254,7 +3495,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -3339,7 +3580,7 @@ type ChangeManifestRequest struct {
 
 func (x *ChangeManifestRequest) Reset() {
 	*x = ChangeManifestRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3351,7 +3592,7 @@ func (x *ChangeManifestRequest) String() string {
 func (*ChangeManifestRequest) ProtoMessage() {}
 
 func (x *ChangeManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3364,7 +3605,7 @@ func (x *ChangeManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeManifestRequest.ProtoReflect.Descriptor instead.
 func (*ChangeManifestRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ChangeManifestRequest) GetApp() string {
@@ -3404,7 +3645,7 @@ type TemplateRequest struct {
 
 func (x *TemplateRequest) Reset() {
 	*x = TemplateRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3657,7 @@ func (x *TemplateRequest) String() string {
 func (*TemplateRequest) ProtoMessage() {}
 
 func (x *TemplateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3670,7 @@ func (x *TemplateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateRequest.ProtoReflect.Descriptor instead.
 func (*TemplateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TemplateRequest) GetName() string {
@@ -3451,7 +3692,7 @@ type CatalogueRequest struct {
 
 func (x *CatalogueRequest) Reset() {
 	*x = CatalogueRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3463,7 +3704,7 @@ func (x *CatalogueRequest) String() string {
 func (*CatalogueRequest) ProtoMessage() {}
 
 func (x *CatalogueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3476,7 +3717,7 @@ func (x *CatalogueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CatalogueRequest.ProtoReflect.Descriptor instead.
 func (*CatalogueRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CatalogueRequest) GetName() string {
@@ -3518,7 +3759,7 @@ type RenameAppRequest struct {
 
 func (x *RenameAppRequest) Reset() {
 	*x = RenameAppRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3530,7 +3771,7 @@ func (x *RenameAppRequest) String() string {
 func (*RenameAppRequest) ProtoMessage() {}
 
 func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3543,7 +3784,7 @@ func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameAppRequest.ProtoReflect.Descriptor instead.
 func (*RenameAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RenameAppRequest) GetApp() string {
@@ -3579,7 +3820,7 @@ type SharedVariableRequest struct {
 
 func (x *SharedVariableRequest) Reset() {
 	*x = SharedVariableRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3591,7 +3832,7 @@ func (x *SharedVariableRequest) String() string {
 func (*SharedVariableRequest) ProtoMessage() {}
 
 func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3604,7 +3845,7 @@ func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedVariableRequest.ProtoReflect.Descriptor instead.
 func (*SharedVariableRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SharedVariableRequest) GetTeam() string {
@@ -3646,7 +3887,7 @@ type RackDomainRequest struct {
 
 func (x *RackDomainRequest) Reset() {
 	*x = RackDomainRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +3899,7 @@ func (x *RackDomainRequest) String() string {
 func (*RackDomainRequest) ProtoMessage() {}
 
 func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +3912,7 @@ func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RackDomainRequest.ProtoReflect.Descriptor instead.
 func (*RackDomainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RackDomainRequest) GetDomain() string {
@@ -3705,7 +3946,7 @@ type ListRepositoriesRequest struct {
 
 func (x *ListRepositoriesRequest) Reset() {
 	*x = ListRepositoriesRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3958,7 @@ func (x *ListRepositoriesRequest) String() string {
 func (*ListRepositoriesRequest) ProtoMessage() {}
 
 func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3971,7 @@ func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRepositoriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRepositoriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListRepositoriesRequest) GetHost() string {
@@ -3756,7 +3997,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +4009,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +4022,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -3802,7 +4043,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +4055,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +4068,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -3862,7 +4103,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3874,7 +4115,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3887,7 +4128,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -3923,7 +4164,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3935,7 +4176,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3948,7 +4189,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -3989,7 +4230,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4001,7 +4242,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4014,7 +4255,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -4052,7 +4293,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4064,7 +4305,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4077,7 +4318,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -4147,7 +4388,7 @@ type SetPipelineRequest struct {
 
 func (x *SetPipelineRequest) Reset() {
 	*x = SetPipelineRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4159,7 +4400,7 @@ func (x *SetPipelineRequest) String() string {
 func (*SetPipelineRequest) ProtoMessage() {}
 
 func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4172,7 +4413,7 @@ func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*SetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SetPipelineRequest) GetApp() string {
@@ -4208,7 +4449,7 @@ type FreezeAppRequest struct {
 
 func (x *FreezeAppRequest) Reset() {
 	*x = FreezeAppRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4461,7 @@ func (x *FreezeAppRequest) String() string {
 func (*FreezeAppRequest) ProtoMessage() {}
 
 func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4474,7 @@ func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAppRequest.ProtoReflect.Descriptor instead.
 func (*FreezeAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *FreezeAppRequest) GetApp() string {
@@ -4275,7 +4516,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4287,7 +4528,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4300,7 +4541,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ProposeRequest) GetApp() string {
@@ -4335,7 +4576,7 @@ type GetProposalRequest struct {
 
 func (x *GetProposalRequest) Reset() {
 	*x = GetProposalRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4347,7 +4588,7 @@ func (x *GetProposalRequest) String() string {
 func (*GetProposalRequest) ProtoMessage() {}
 
 func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4360,7 +4601,7 @@ func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProposalRequest.ProtoReflect.Descriptor instead.
 func (*GetProposalRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GetProposalRequest) GetApp() string {
@@ -4401,7 +4642,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4413,7 +4654,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4426,7 +4667,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -4503,7 +4744,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4515,7 +4756,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4528,7 +4769,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -4571,7 +4812,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4583,7 +4824,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4596,7 +4837,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -4702,7 +4943,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4714,7 +4955,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4727,7 +4968,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -4753,7 +4994,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4765,7 +5006,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4778,7 +5019,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -4796,7 +5037,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4808,7 +5049,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4821,7 +5062,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 type ListRisksRequest struct {
@@ -4832,7 +5073,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4844,7 +5085,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4857,7 +5098,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 type NodeRequest struct {
@@ -4870,7 +5111,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4882,7 +5123,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4895,7 +5136,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -4928,7 +5169,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5181,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5194,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -5013,7 +5254,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5025,7 +5266,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5038,7 +5279,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 type SetEncryptionRequest struct {
@@ -5051,7 +5292,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5063,7 +5304,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5076,7 +5317,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -5101,7 +5342,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5113,7 +5354,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5126,7 +5367,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 type FinishUpgradeRequest struct {
@@ -5138,7 +5379,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5150,7 +5391,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5163,7 +5404,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -5183,7 +5424,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5195,7 +5436,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5208,7 +5449,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -5233,7 +5474,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5245,7 +5486,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5258,7 +5499,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 type RotateAuthorityRequest struct {
@@ -5273,7 +5514,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5285,7 +5526,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5298,7 +5539,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -5324,7 +5565,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5336,7 +5577,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5349,7 +5590,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -5368,7 +5609,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5380,7 +5621,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5393,7 +5634,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -5411,7 +5652,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5423,7 +5664,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5436,7 +5677,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 type PushImageRequest struct {
@@ -5451,7 +5692,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5463,7 +5704,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5476,7 +5717,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -5501,7 +5742,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5513,7 +5754,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5526,7 +5767,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 type PutCertificateRequest struct {
@@ -5540,7 +5781,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5552,7 +5793,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5565,7 +5806,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -5599,7 +5840,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5611,7 +5852,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5624,7 +5865,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -5653,7 +5894,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5665,7 +5906,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5678,7 +5919,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -5717,7 +5958,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5729,7 +5970,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5742,7 +5983,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -5756,7 +5997,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5768,7 +6009,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5781,7 +6022,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -5814,7 +6055,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5826,7 +6067,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5839,7 +6080,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -5857,7 +6098,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5869,7 +6110,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5882,7 +6123,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 type PutDNSProviderRequest struct {
@@ -5900,7 +6141,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5912,7 +6153,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5925,7 +6166,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -5973,7 +6214,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5985,7 +6226,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5998,7 +6239,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -6023,7 +6264,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6035,7 +6276,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6048,7 +6289,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 type PutAddressRequest struct {
@@ -6064,7 +6305,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6076,7 +6317,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6089,7 +6330,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -6137,7 +6378,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6149,7 +6390,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6162,7 +6403,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -6187,7 +6428,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6199,7 +6440,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6212,7 +6453,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 type PutDrainRequest struct {
@@ -6228,7 +6469,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6240,7 +6481,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6253,7 +6494,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -6301,7 +6542,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6313,7 +6554,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6326,7 +6567,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -6350,13 +6591,14 @@ type PutChannelRequest struct {
 	Target        []byte                 `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // api.ChannelTarget
 	Deployments   bool                   `protobuf:"varint,4,opt,name=deployments,proto3" json:"deployments,omitempty"`
 	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Team          string                 `protobuf:"bytes,6,opt,name=team,proto3" json:"team,omitempty"` // instead of an app
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6368,7 +6610,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6381,7 +6623,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -6419,18 +6661,26 @@ func (x *PutChannelRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *PutChannelRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
 type ChannelRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Team          string                 `protobuf:"bytes,4,opt,name=team,proto3" json:"team,omitempty"` // instead of an app
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6442,7 +6692,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6455,7 +6705,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -6479,6 +6729,13 @@ func (x *ChannelRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *ChannelRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
 type SilenceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
@@ -6491,7 +6748,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6760,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6516,7 +6773,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -6557,7 +6814,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6569,7 +6826,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6582,7 +6839,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -6607,7 +6864,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6619,7 +6876,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6632,7 +6889,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 type PutRegistryRequest struct {
@@ -6647,7 +6904,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6659,7 +6916,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6672,7 +6929,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -6713,7 +6970,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6725,7 +6982,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6738,7 +6995,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -6763,7 +7020,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6775,7 +7032,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6788,24 +7045,25 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 type CreateTokenRequest struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Role           string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`                                            // admin, deployer, viewer
+	Role           string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`                                            // admin, team-admin, deployer, proposer, viewer
 	Apps           []string               `protobuf:"bytes,3,rep,name=apps,proto3" json:"apps,omitempty"`                                            // empty is all of them
 	ExpiresSeconds int64                  `protobuf:"varint,4,opt,name=expires_seconds,json=expiresSeconds,proto3" json:"expires_seconds,omitempty"` // from now; 0 is never
 	RequestId      string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Teams          []string               `protobuf:"bytes,6,rep,name=teams,proto3" json:"teams,omitempty"` // with teams, empty apps is none
+	Also           [][]byte               `protobuf:"bytes,7,rep,name=also,proto3" json:"also,omitempty"`   // api.Access: more roles, for other apps and teams
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6817,7 +7075,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6830,7 +7088,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -6875,6 +7133,13 @@ func (x *CreateTokenRequest) GetTeams() []string {
 	return nil
 }
 
+func (x *CreateTokenRequest) GetAlso() [][]byte {
+	if x != nil {
+		return x.Also
+	}
+	return nil
+}
+
 type CreateTokenReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         []byte                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"` // api.Token
@@ -6885,7 +7150,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6897,7 +7162,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6910,7 +7175,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -6937,7 +7202,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6949,7 +7214,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6962,7 +7227,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -6989,7 +7254,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7001,7 +7266,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7014,7 +7279,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -7039,7 +7304,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7051,7 +7316,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7064,7 +7329,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 type PutLoginProviderRequest struct {
@@ -7078,7 +7343,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7090,7 +7355,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7103,7 +7368,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -7136,7 +7401,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7148,7 +7413,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7161,7 +7426,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -7181,7 +7446,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7193,7 +7458,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7206,7 +7471,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -7227,13 +7492,14 @@ type LoginNameRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of a rule or a person
 	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Block         bool                   `protobuf:"varint,3,opt,name=block,proto3" json:"block,omitempty"` // only for RemovePerson: refuse this address, although the rack does not know it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7245,7 +7511,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7258,7 +7524,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -7275,6 +7541,13 @@ func (x *LoginNameRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *LoginNameRequest) GetBlock() bool {
+	if x != nil {
+		return x.Block
+	}
+	return false
+}
+
 type GetLoginProviderRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -7283,7 +7556,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7295,7 +7568,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7308,7 +7581,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 type BeginLoginRequest struct {
@@ -7321,7 +7594,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7333,7 +7606,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7346,7 +7619,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -7372,7 +7645,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7384,7 +7657,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7397,7 +7670,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -7418,7 +7691,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7430,7 +7703,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7443,7 +7716,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -7477,7 +7750,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7489,7 +7762,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7502,7 +7775,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -7528,7 +7801,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7540,7 +7813,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7553,7 +7826,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -7572,7 +7845,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7584,7 +7857,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7597,7 +7870,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -7616,7 +7889,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7628,7 +7901,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7641,7 +7914,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -7659,7 +7932,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7671,7 +7944,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7684,7 +7957,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 type OpenConsoleRequest struct {
@@ -7695,7 +7968,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7707,7 +7980,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7720,7 +7993,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 type SignInRequest struct {
@@ -7731,7 +8004,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7743,7 +8016,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7756,7 +8029,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 type SignOutRequest struct {
@@ -7767,7 +8040,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7779,7 +8052,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7792,7 +8065,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{137}
 }
 
 type PassReply struct {
@@ -7806,7 +8079,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7818,7 +8091,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7831,7 +8104,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -7863,7 +8136,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7875,7 +8148,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7888,12 +8161,12 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{135}
+	return file_control_proto_rawDescGZIP(), []int{139}
 }
 
 type PutPoolRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pool          []byte                 `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"` // api.Pool
+	Pool          []byte                 `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"` // pools.Settings
 	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7901,7 +8174,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7913,7 +8186,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7926,7 +8199,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{136}
+	return file_control_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -7955,7 +8228,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7967,7 +8240,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7980,7 +8253,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{137}
+	return file_control_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -8032,7 +8305,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8317,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8330,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{138}
+	return file_control_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -8175,7 +8448,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8187,7 +8460,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8200,7 +8473,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{139}
+	return file_control_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -8355,7 +8628,7 @@ type Frame_Failure struct {
 }
 
 type Frame_Lines struct {
-	Lines []byte `protobuf:"bytes,9,opt,name=lines,proto3,oneof"` // JSON array of api.LogLine
+	Lines []byte `protobuf:"bytes,9,opt,name=lines,proto3,oneof"` // []api.LogLine
 }
 
 type Frame_Ready struct {
@@ -8419,7 +8692,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8431,7 +8704,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8444,7 +8717,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{140}
+	return file_control_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Open) GetKind() string {
@@ -8569,7 +8842,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8581,7 +8854,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8594,7 +8867,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{141}
+	return file_control_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -8620,7 +8893,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8632,7 +8905,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8645,7 +8918,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{142}
+	return file_control_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -8668,7 +8941,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8680,7 +8953,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8693,7 +8966,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{143}
+	return file_control_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Failure) GetCode() string {
@@ -8735,7 +9008,18 @@ const file_control_proto_rawDesc = "" +
 	"\x04json\x18\x01 \x01(\fR\x04json\"\x1f\n" +
 	"\tDocuments\x12\x12\n" +
 	"\x04json\x18\x01 \x03(\fR\x04json\"\x10\n" +
-	"\x0eGetRackRequest\"\x12\n" +
+	"\x0eGetRackRequest\"\x8e\x02\n" +
+	"\x10ApplyRackRequest\x12\x12\n" +
+	"\x04file\x18\x01 \x01(\fR\x04file\x12C\n" +
+	"\asecrets\x18\x02 \x03(\v2).slipway.v1.ApplyRackRequest.SecretsEntryR\asecrets\x12\x14\n" +
+	"\x05prune\x18\x03 \x01(\bR\x05prune\x12\x17\n" +
+	"\adry_run\x18\x04 \x01(\bR\x06dryRun\x12\x17\n" +
+	"\aif_plan\x18\x05 \x01(\tR\x06ifPlan\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x06 \x01(\tR\trequestId\x1a:\n" +
+	"\fSecretsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x12\n" +
 	"\x10ListNodesRequest\"u\n" +
 	"\rEventsRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x14\n" +
@@ -8781,7 +9065,17 @@ const file_control_proto_rawDesc = "" +
 	"\x04pull\x18\x03 \x01(\x05R\x04pull\x12\x16\n" +
 	"\x06commit\x18\x04 \x01(\tR\x06commit\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x05 \x01(\tR\trequestId\"\xea\x01\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"Z\n" +
+	"\x0fPauseGitRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
+	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"9\n" +
+	"\x13VisitPreviewRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\"%\n" +
+	"\x11VisitPreviewReply\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\"\xea\x01\n" +
 	"\x12SetPreviewsRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
 	"\bsettings\x18\x02 \x01(\fR\bsettings\x129\n" +
@@ -9251,19 +9545,21 @@ const file_control_proto_rawDesc = "" +
 	"\fDrainRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"\x92\x01\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"\xa6\x01\n" +
 	"\x11PutChannelRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06target\x18\x03 \x01(\fR\x06target\x12 \n" +
 	"\vdeployments\x18\x04 \x01(\bR\vdeployments\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x05 \x01(\tR\trequestId\"U\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\x12\x12\n" +
+	"\x04team\x18\x06 \x01(\tR\x04team\"i\n" +
 	"\x0eChannelRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\"s\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\x12\x12\n" +
+	"\x04team\x18\x04 \x01(\tR\x04team\"s\n" +
 	"\x0eSilenceRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\atrouble\x18\x02 \x01(\tR\atrouble\x12\x16\n" +
@@ -9285,7 +9581,7 @@ const file_control_proto_rawDesc = "" +
 	"\x06server\x18\x01 \x01(\tR\x06server\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\"\x13\n" +
-	"\x11ListTokensRequest\"\xae\x01\n" +
+	"\x11ListTokensRequest\"\xc2\x01\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -9293,7 +9589,8 @@ const file_control_proto_rawDesc = "" +
 	"\x0fexpires_seconds\x18\x04 \x01(\x03R\x0eexpiresSeconds\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x05 \x01(\tR\trequestId\x12\x14\n" +
-	"\x05teams\x18\x06 \x03(\tR\x05teams\"@\n" +
+	"\x05teams\x18\x06 \x03(\tR\x05teams\x12\x12\n" +
+	"\x04also\x18\a \x03(\fR\x04also\"@\n" +
 	"\x10CreateTokenReply\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\"C\n" +
@@ -9317,11 +9614,12 @@ const file_control_proto_rawDesc = "" +
 	"\x13PutLoginRuleRequest\x12\x12\n" +
 	"\x04rule\x18\x01 \x01(\fR\x04rule\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"E\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"[\n" +
 	"\x10LoginNameRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"\x19\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\x12\x14\n" +
+	"\x05block\x18\x03 \x01(\bR\x05block\"\x19\n" +
 	"\x17GetLoginProviderRequest\"?\n" +
 	"\x11BeginLoginRequest\x12\x12\n" +
 	"\x04seed\x18\x01 \x01(\tR\x04seed\x12\x16\n" +
@@ -9425,11 +9723,14 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06object\x18\x04 \x01(\tR\x06object2\xa0q\n" +
+	"\x06object\x18\x04 \x01(\tR\x06object2\xads\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
 	"\x06Events\x12\x19.slipway.v1.EventsRequest\x1a\x14.slipway.v1.Document0\x01\x12>\n" +
+	"\n" +
+	"ExportRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12?\n" +
+	"\tApplyRack\x12\x1c.slipway.v1.ApplyRackRequest\x1a\x14.slipway.v1.Document\x12>\n" +
 	"\bListApps\x12\x1b.slipway.v1.ListAppsRequest\x1a\x15.slipway.v1.Documents\x126\n" +
 	"\x06GetApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x129\n" +
 	"\tCreateApp\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x126\n" +
@@ -9568,7 +9869,9 @@ const file_control_proto_rawDesc = "" +
 	"\rDisconnectGit\x12\x16.slipway.v1.AppRequest\x1a\x11.slipway.v1.Empty\x12<\n" +
 	"\tDeployGit\x12\x19.slipway.v1.GitRunRequest\x1a\x14.slipway.v1.Document\x12@\n" +
 	"\vSetPreviews\x12\x1e.slipway.v1.SetPreviewsRequest\x1a\x11.slipway.v1.Empty\x12>\n" +
-	"\x0eApprovePreview\x12\x19.slipway.v1.GitRunRequest\x1a\x11.slipway.v1.Empty\x12;\n" +
+	"\x0eApprovePreview\x12\x19.slipway.v1.GitRunRequest\x1a\x11.slipway.v1.Empty\x12:\n" +
+	"\bPauseGit\x12\x1b.slipway.v1.PauseGitRequest\x1a\x11.slipway.v1.Empty\x12N\n" +
+	"\fVisitPreview\x12\x1f.slipway.v1.VisitPreviewRequest\x1a\x1d.slipway.v1.VisitPreviewReply\x12;\n" +
 	"\n" +
 	"ListTimers\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12=\n" +
 	"\bSetTimer\x12\x1b.slipway.v1.SetTimerRequest\x1a\x14.slipway.v1.Document\x12<\n" +
@@ -9683,617 +9986,631 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 156)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
 	(*Documents)(nil),                         // 2: slipway.v1.Documents
 	(*GetRackRequest)(nil),                    // 3: slipway.v1.GetRackRequest
-	(*ListNodesRequest)(nil),                  // 4: slipway.v1.ListNodesRequest
-	(*EventsRequest)(nil),                     // 5: slipway.v1.EventsRequest
-	(*ListAppsRequest)(nil),                   // 6: slipway.v1.ListAppsRequest
-	(*AppRequest)(nil),                        // 7: slipway.v1.AppRequest
-	(*ListTeamsRequest)(nil),                  // 8: slipway.v1.ListTeamsRequest
-	(*PutTeamRequest)(nil),                    // 9: slipway.v1.PutTeamRequest
-	(*TeamRequest)(nil),                       // 10: slipway.v1.TeamRequest
-	(*MetricsRequest)(nil),                    // 11: slipway.v1.MetricsRequest
-	(*GitHostRequest)(nil),                    // 12: slipway.v1.GitHostRequest
-	(*ConnectGitRequest)(nil),                 // 13: slipway.v1.ConnectGitRequest
-	(*GitRunRequest)(nil),                     // 14: slipway.v1.GitRunRequest
-	(*SetPreviewsRequest)(nil),                // 15: slipway.v1.SetPreviewsRequest
-	(*DomainsRequest)(nil),                    // 16: slipway.v1.DomainsRequest
-	(*MoveDomainRequest)(nil),                 // 17: slipway.v1.MoveDomainRequest
-	(*MoveResourceRequest)(nil),               // 18: slipway.v1.MoveResourceRequest
-	(*ObjectRequest)(nil),                     // 19: slipway.v1.ObjectRequest
-	(*PointRequest)(nil),                      // 20: slipway.v1.PointRequest
-	(*AppBackupRequest)(nil),                  // 21: slipway.v1.AppBackupRequest
-	(*RestoreBackupRequest)(nil),              // 22: slipway.v1.RestoreBackupRequest
-	(*VolumeRequest)(nil),                     // 23: slipway.v1.VolumeRequest
-	(*RestoreVolumeRequest)(nil),              // 24: slipway.v1.RestoreVolumeRequest
-	(*UpgradeResourceRequest)(nil),            // 25: slipway.v1.UpgradeResourceRequest
-	(*ChangePasswordRequest)(nil),             // 26: slipway.v1.ChangePasswordRequest
-	(*GetBackupStoreRequest)(nil),             // 27: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 28: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 29: slipway.v1.RemoveBackupStoreRequest
-	(*SetRecoveryKeyRequest)(nil),             // 30: slipway.v1.SetRecoveryKeyRequest
-	(*GetAWSRequest)(nil),                     // 31: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 32: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 33: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 34: slipway.v1.ServiceRequest
-	(*RunJobRequest)(nil),                     // 35: slipway.v1.RunJobRequest
-	(*GetJobRequest)(nil),                     // 36: slipway.v1.GetJobRequest
-	(*QueueRequest)(nil),                      // 37: slipway.v1.QueueRequest
-	(*SetTimerRequest)(nil),                   // 38: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 39: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 40: slipway.v1.CloneAppRequest
-	(*BeginRestoreRequest)(nil),               // 41: slipway.v1.BeginRestoreRequest
-	(*OperationRequest)(nil),                  // 42: slipway.v1.OperationRequest
-	(*CloseNetworkRequest)(nil),               // 43: slipway.v1.CloseNetworkRequest
-	(*ExpireAppRequest)(nil),                  // 44: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 45: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 46: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 47: slipway.v1.HasSourceReply
-	(*SourcePiece)(nil),                       // 48: slipway.v1.SourcePiece
-	(*UploadSourceRequest)(nil),               // 49: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 50: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 51: slipway.v1.CreateBuildRequest
-	(*ChangeManifestRequest)(nil),             // 52: slipway.v1.ChangeManifestRequest
-	(*TemplateRequest)(nil),                   // 53: slipway.v1.TemplateRequest
-	(*CatalogueRequest)(nil),                  // 54: slipway.v1.CatalogueRequest
-	(*RenameAppRequest)(nil),                  // 55: slipway.v1.RenameAppRequest
-	(*SharedVariableRequest)(nil),             // 56: slipway.v1.SharedVariableRequest
-	(*RackDomainRequest)(nil),                 // 57: slipway.v1.RackDomainRequest
-	(*ListRepositoriesRequest)(nil),           // 58: slipway.v1.ListRepositoriesRequest
-	(*BuildChunk)(nil),                        // 59: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 60: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 61: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 62: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 63: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 64: slipway.v1.SetEnvRequest
-	(*SetPipelineRequest)(nil),                // 65: slipway.v1.SetPipelineRequest
-	(*FreezeAppRequest)(nil),                  // 66: slipway.v1.FreezeAppRequest
-	(*ProposeRequest)(nil),                    // 67: slipway.v1.ProposeRequest
-	(*GetProposalRequest)(nil),                // 68: slipway.v1.GetProposalRequest
-	(*ScaleRequest)(nil),                      // 69: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 70: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 71: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 72: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 73: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 74: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 75: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 76: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 77: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 78: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 79: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 80: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 81: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 82: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 83: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 84: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 85: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 86: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 87: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 88: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 89: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 90: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 91: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 92: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 93: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 94: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 95: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 96: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 97: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 98: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 99: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 100: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 101: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 102: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 103: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 104: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 105: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 106: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 107: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 108: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 109: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 110: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 111: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 112: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 113: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 114: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 115: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 116: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 117: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 118: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 119: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 120: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 121: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 122: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 123: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 124: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 125: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 126: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 127: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 128: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 129: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 130: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 131: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 132: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 133: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 134: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 135: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 136: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 137: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 138: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 139: slipway.v1.Frame
-	(*Open)(nil),                              // 140: slipway.v1.Open
-	(*Resize)(nil),                            // 141: slipway.v1.Resize
-	(*Exit)(nil),                              // 142: slipway.v1.Exit
-	(*Failure)(nil),                           // 143: slipway.v1.Failure
-	nil,                                       // 144: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 145: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 146: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 147: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 148: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 149: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 150: slipway.v1.RunRequest.EnvEntry
+	(*ApplyRackRequest)(nil),                  // 4: slipway.v1.ApplyRackRequest
+	(*ListNodesRequest)(nil),                  // 5: slipway.v1.ListNodesRequest
+	(*EventsRequest)(nil),                     // 6: slipway.v1.EventsRequest
+	(*ListAppsRequest)(nil),                   // 7: slipway.v1.ListAppsRequest
+	(*AppRequest)(nil),                        // 8: slipway.v1.AppRequest
+	(*ListTeamsRequest)(nil),                  // 9: slipway.v1.ListTeamsRequest
+	(*PutTeamRequest)(nil),                    // 10: slipway.v1.PutTeamRequest
+	(*TeamRequest)(nil),                       // 11: slipway.v1.TeamRequest
+	(*MetricsRequest)(nil),                    // 12: slipway.v1.MetricsRequest
+	(*GitHostRequest)(nil),                    // 13: slipway.v1.GitHostRequest
+	(*ConnectGitRequest)(nil),                 // 14: slipway.v1.ConnectGitRequest
+	(*GitRunRequest)(nil),                     // 15: slipway.v1.GitRunRequest
+	(*PauseGitRequest)(nil),                   // 16: slipway.v1.PauseGitRequest
+	(*VisitPreviewRequest)(nil),               // 17: slipway.v1.VisitPreviewRequest
+	(*VisitPreviewReply)(nil),                 // 18: slipway.v1.VisitPreviewReply
+	(*SetPreviewsRequest)(nil),                // 19: slipway.v1.SetPreviewsRequest
+	(*DomainsRequest)(nil),                    // 20: slipway.v1.DomainsRequest
+	(*MoveDomainRequest)(nil),                 // 21: slipway.v1.MoveDomainRequest
+	(*MoveResourceRequest)(nil),               // 22: slipway.v1.MoveResourceRequest
+	(*ObjectRequest)(nil),                     // 23: slipway.v1.ObjectRequest
+	(*PointRequest)(nil),                      // 24: slipway.v1.PointRequest
+	(*AppBackupRequest)(nil),                  // 25: slipway.v1.AppBackupRequest
+	(*RestoreBackupRequest)(nil),              // 26: slipway.v1.RestoreBackupRequest
+	(*VolumeRequest)(nil),                     // 27: slipway.v1.VolumeRequest
+	(*RestoreVolumeRequest)(nil),              // 28: slipway.v1.RestoreVolumeRequest
+	(*UpgradeResourceRequest)(nil),            // 29: slipway.v1.UpgradeResourceRequest
+	(*ChangePasswordRequest)(nil),             // 30: slipway.v1.ChangePasswordRequest
+	(*GetBackupStoreRequest)(nil),             // 31: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 32: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 33: slipway.v1.RemoveBackupStoreRequest
+	(*SetRecoveryKeyRequest)(nil),             // 34: slipway.v1.SetRecoveryKeyRequest
+	(*GetAWSRequest)(nil),                     // 35: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 36: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 37: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 38: slipway.v1.ServiceRequest
+	(*RunJobRequest)(nil),                     // 39: slipway.v1.RunJobRequest
+	(*GetJobRequest)(nil),                     // 40: slipway.v1.GetJobRequest
+	(*QueueRequest)(nil),                      // 41: slipway.v1.QueueRequest
+	(*SetTimerRequest)(nil),                   // 42: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 43: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 44: slipway.v1.CloneAppRequest
+	(*BeginRestoreRequest)(nil),               // 45: slipway.v1.BeginRestoreRequest
+	(*OperationRequest)(nil),                  // 46: slipway.v1.OperationRequest
+	(*CloseNetworkRequest)(nil),               // 47: slipway.v1.CloseNetworkRequest
+	(*ExpireAppRequest)(nil),                  // 48: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 49: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 50: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 51: slipway.v1.HasSourceReply
+	(*SourcePiece)(nil),                       // 52: slipway.v1.SourcePiece
+	(*UploadSourceRequest)(nil),               // 53: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 54: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 55: slipway.v1.CreateBuildRequest
+	(*ChangeManifestRequest)(nil),             // 56: slipway.v1.ChangeManifestRequest
+	(*TemplateRequest)(nil),                   // 57: slipway.v1.TemplateRequest
+	(*CatalogueRequest)(nil),                  // 58: slipway.v1.CatalogueRequest
+	(*RenameAppRequest)(nil),                  // 59: slipway.v1.RenameAppRequest
+	(*SharedVariableRequest)(nil),             // 60: slipway.v1.SharedVariableRequest
+	(*RackDomainRequest)(nil),                 // 61: slipway.v1.RackDomainRequest
+	(*ListRepositoriesRequest)(nil),           // 62: slipway.v1.ListRepositoriesRequest
+	(*BuildChunk)(nil),                        // 63: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 64: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 65: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 66: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 67: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 68: slipway.v1.SetEnvRequest
+	(*SetPipelineRequest)(nil),                // 69: slipway.v1.SetPipelineRequest
+	(*FreezeAppRequest)(nil),                  // 70: slipway.v1.FreezeAppRequest
+	(*ProposeRequest)(nil),                    // 71: slipway.v1.ProposeRequest
+	(*GetProposalRequest)(nil),                // 72: slipway.v1.GetProposalRequest
+	(*ScaleRequest)(nil),                      // 73: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 74: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 75: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 76: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 77: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 78: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 79: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 80: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 81: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 82: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 83: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 84: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 85: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 86: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 87: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 88: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 89: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 90: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 91: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 92: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 93: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 94: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 95: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 96: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 97: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 98: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 99: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 100: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 101: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 102: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 103: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 104: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 105: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 106: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 107: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 108: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 109: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 110: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 111: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 112: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 113: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 114: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 115: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 116: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 117: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 118: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 119: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 120: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 121: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 122: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 123: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 124: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 125: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 126: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 127: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 128: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 129: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 130: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 131: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 132: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 133: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 134: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 135: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 136: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 137: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 138: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 139: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 140: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 141: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 142: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 143: slipway.v1.Frame
+	(*Open)(nil),                              // 144: slipway.v1.Open
+	(*Resize)(nil),                            // 145: slipway.v1.Resize
+	(*Exit)(nil),                              // 146: slipway.v1.Exit
+	(*Failure)(nil),                           // 147: slipway.v1.Failure
+	nil,                                       // 148: slipway.v1.ApplyRackRequest.SecretsEntry
+	nil,                                       // 149: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 150: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 151: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 152: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 153: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 154: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 155: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	144, // 0: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
-	48,  // 1: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	145, // 2: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	146, // 3: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	72,  // 4: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	73,  // 5: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	147, // 6: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	148, // 7: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	149, // 8: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	123, // 9: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	150, // 10: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	140, // 11: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	141, // 12: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	142, // 13: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	143, // 14: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
-	3,   // 15: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
-	7,   // 16: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
-	5,   // 17: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
-	6,   // 18: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
-	7,   // 19: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
-	7,   // 20: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
-	7,   // 21: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	39,  // 22: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	7,   // 23: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
-	8,   // 24: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
-	9,   // 25: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
-	10,  // 26: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
-	40,  // 27: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	44,  // 28: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	7,   // 29: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	43,  // 30: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	7,   // 31: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
-	7,   // 32: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
-	55,  // 33: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
-	7,   // 34: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
-	52,  // 35: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
-	53,  // 36: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
-	53,  // 37: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
-	3,   // 38: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
-	54,  // 39: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
-	56,  // 40: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
-	56,  // 41: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	56,  // 42: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	57,  // 43: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
-	45,  // 44: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	34,  // 45: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	7,   // 46: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 47: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	7,   // 48: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	7,   // 49: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	23,  // 50: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 51: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 52: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 53: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	23,  // 54: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	24,  // 55: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
-	23,  // 56: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	7,   // 57: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	21,  // 58: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	21,  // 59: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	21,  // 60: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	25,  // 61: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	26,  // 62: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	23,  // 63: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
-	41,  // 64: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
-	40,  // 65: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
-	42,  // 66: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
-	42,  // 67: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
-	42,  // 68: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
-	6,   // 69: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	7,   // 70: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	7,   // 71: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	7,   // 72: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	17,  // 73: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	16,  // 74: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 75: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	16,  // 76: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	7,   // 77: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	11,  // 78: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	46,  // 79: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	49,  // 80: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	51,  // 81: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	7,   // 82: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	19,  // 83: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	19,  // 84: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	60,  // 85: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	61,  // 86: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	7,   // 87: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	19,  // 88: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	62,  // 89: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	19,  // 90: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	64,  // 91: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	19,  // 92: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	19,  // 93: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	19,  // 94: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	7,   // 95: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
-	65,  // 96: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
-	66,  // 97: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
-	67,  // 98: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
-	67,  // 99: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
-	7,   // 100: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
-	68,  // 101: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
-	19,  // 102: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
-	19,  // 103: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
-	7,   // 104: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	19,  // 105: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	19,  // 106: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	7,   // 107: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	69,  // 108: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	34,  // 109: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	7,   // 110: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	19,  // 111: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	18,  // 112: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	7,   // 113: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	19,  // 114: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 115: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 116: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	19,  // 117: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	22,  // 118: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 119: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	22,  // 120: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	19,  // 121: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	19,  // 122: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	20,  // 123: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	20,  // 124: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	27,  // 125: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	28,  // 126: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	29,  // 127: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	30,  // 128: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	27,  // 129: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	31,  // 130: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	32,  // 131: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	33,  // 132: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	3,   // 133: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	58,  // 134: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
-	12,  // 135: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
-	12,  // 136: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
-	7,   // 137: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
-	13,  // 138: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
-	7,   // 139: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
-	14,  // 140: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
-	15,  // 141: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
-	14,  // 142: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
-	7,   // 143: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	38,  // 144: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	19,  // 145: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	35,  // 146: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
-	7,   // 147: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
-	36,  // 148: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
-	19,  // 149: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
-	19,  // 150: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
-	0,   // 151: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
-	37,  // 152: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
-	37,  // 153: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	137, // 154: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	19,  // 155: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	19,  // 156: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	138, // 157: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	139, // 158: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	19,  // 159: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	34,  // 160: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	70,  // 161: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	71,  // 162: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	75,  // 163: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	74,  // 164: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	4,   // 165: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	76,  // 166: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	76,  // 167: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	77,  // 168: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	76,  // 169: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	135, // 170: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	136, // 171: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	78,  // 172: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	82,  // 173: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	80,  // 174: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	81,  // 175: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 176: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	79,  // 177: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	83,  // 178: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	84,  // 179: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	85,  // 180: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	87,  // 181: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	88,  // 182: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	109, // 183: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	110, // 184: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	111, // 185: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	89,  // 186: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	90,  // 187: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	91,  // 188: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	91,  // 189: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	92,  // 190: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	93,  // 191: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	94,  // 192: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	95,  // 193: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	96,  // 194: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	97,  // 195: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	98,  // 196: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	99,  // 197: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	100, // 198: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	101, // 199: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	102, // 200: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	103, // 201: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	104, // 202: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	104, // 203: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	7,   // 204: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	105, // 205: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	106, // 206: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	106, // 207: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	107, // 208: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	108, // 209: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	112, // 210: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	113, // 211: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	115, // 212: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	116, // 213: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	117, // 214: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	118, // 215: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	119, // 216: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	120, // 217: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	121, // 218: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	121, // 219: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	121, // 220: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	122, // 221: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	123, // 222: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	125, // 223: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	127, // 224: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	128, // 225: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	128, // 226: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	129, // 227: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	130, // 228: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	113, // 229: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
-	131, // 230: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	132, // 231: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	133, // 232: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 233: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 234: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 235: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	2,   // 236: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 237: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 238: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 239: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 240: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 241: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 242: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 243: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 244: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 245: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 246: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 247: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 248: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 249: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
-	1,   // 250: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
-	1,   // 251: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
-	1,   // 252: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
-	1,   // 253: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
-	1,   // 254: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
-	1,   // 255: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
-	1,   // 256: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
-	0,   // 257: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
-	2,   // 258: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
-	0,   // 259: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 260: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 261: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
-	1,   // 262: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 263: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 264: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 265: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 266: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 267: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 268: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 269: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 270: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 272: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 273: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 274: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 275: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 276: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 277: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 278: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 279: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 280: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 281: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 282: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 283: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 284: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 285: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 286: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 287: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 288: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 289: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 290: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 291: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 292: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 293: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 294: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 295: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 296: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	47,  // 297: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	50,  // 298: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 299: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 300: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 301: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	59,  // 302: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 303: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	139, // 304: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 305: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 306: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 307: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	63,  // 308: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 309: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 310: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 311: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 312: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 313: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 314: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 315: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 316: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 317: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 318: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 319: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 320: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 321: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	2,   // 322: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 323: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 324: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 325: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 326: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 327: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 328: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 329: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 330: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 331: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 332: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 333: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 334: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	59,  // 335: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 336: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 337: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 338: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 339: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 340: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 341: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 342: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 343: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 344: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 345: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 346: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 347: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 348: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 349: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 350: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 351: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	2,   // 352: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
-	1,   // 353: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 354: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 355: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 356: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 357: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 358: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 359: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 360: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	2,   // 361: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 362: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 363: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 364: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 365: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 366: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 367: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 368: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 369: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 370: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 371: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 372: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 373: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 374: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 375: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	139, // 376: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 377: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 378: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 379: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 380: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 381: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 382: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 383: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 384: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 385: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 386: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 387: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 388: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 389: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 390: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 391: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 392: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 393: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 394: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 395: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 396: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 397: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	86,  // 398: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 399: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 400: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 401: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 402: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 403: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 404: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 405: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 406: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 407: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 408: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 409: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 410: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 411: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 412: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 413: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 414: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 415: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 416: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 417: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 418: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 419: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 420: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 421: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 422: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 423: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 424: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 425: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 426: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 427: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 428: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	114, // 429: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 430: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	114, // 431: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 432: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 433: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 434: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 435: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 436: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 437: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 438: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 439: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	124, // 440: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	126, // 441: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 442: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 443: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 444: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	126, // 445: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 446: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	134, // 447: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
-	134, // 448: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	134, // 449: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 450: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	233, // [233:451] is the sub-list for method output_type
-	15,  // [15:233] is the sub-list for method input_type
-	15,  // [15:15] is the sub-list for extension type_name
-	15,  // [15:15] is the sub-list for extension extendee
-	0,   // [0:15] is the sub-list for field type_name
+	148, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
+	149, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	52,  // 2: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
+	150, // 3: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	151, // 4: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	76,  // 5: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	77,  // 6: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	152, // 7: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	153, // 8: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	154, // 9: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	127, // 10: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	155, // 11: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	144, // 12: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	145, // 13: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	146, // 14: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	147, // 15: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	3,   // 16: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
+	8,   // 17: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
+	6,   // 18: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
+	3,   // 19: slipway.v1.Control.ExportRack:input_type -> slipway.v1.GetRackRequest
+	4,   // 20: slipway.v1.Control.ApplyRack:input_type -> slipway.v1.ApplyRackRequest
+	7,   // 21: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
+	8,   // 22: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
+	8,   // 23: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
+	8,   // 24: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
+	43,  // 25: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	8,   // 26: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
+	9,   // 27: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
+	10,  // 28: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
+	11,  // 29: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
+	44,  // 30: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	48,  // 31: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	8,   // 32: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
+	47,  // 33: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	8,   // 34: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
+	8,   // 35: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
+	59,  // 36: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
+	8,   // 37: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
+	56,  // 38: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
+	57,  // 39: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
+	57,  // 40: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
+	3,   // 41: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
+	58,  // 42: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
+	60,  // 43: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
+	60,  // 44: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	60,  // 45: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	61,  // 46: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
+	49,  // 47: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	38,  // 48: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	8,   // 49: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	8,   // 50: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	8,   // 51: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	8,   // 52: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	27,  // 53: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	27,  // 54: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	27,  // 55: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	27,  // 56: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	27,  // 57: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	28,  // 58: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
+	27,  // 59: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	8,   // 60: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	25,  // 61: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	25,  // 62: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	25,  // 63: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
+	29,  // 64: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	30,  // 65: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	27,  // 66: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
+	45,  // 67: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
+	44,  // 68: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
+	46,  // 69: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
+	46,  // 70: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
+	46,  // 71: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
+	7,   // 72: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	8,   // 73: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	8,   // 74: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	8,   // 75: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	21,  // 76: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	20,  // 77: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	20,  // 78: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	20,  // 79: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	8,   // 80: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	12,  // 81: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	50,  // 82: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	53,  // 83: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	55,  // 84: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	8,   // 85: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	23,  // 86: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	23,  // 87: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	64,  // 88: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	65,  // 89: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	8,   // 90: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	23,  // 91: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	66,  // 92: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	23,  // 93: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	68,  // 94: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	23,  // 95: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	23,  // 96: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	23,  // 97: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	8,   // 98: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
+	69,  // 99: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	70,  // 100: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	71,  // 101: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	71,  // 102: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	8,   // 103: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
+	72,  // 104: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	23,  // 105: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
+	23,  // 106: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
+	8,   // 107: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	23,  // 108: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	23,  // 109: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	8,   // 110: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	73,  // 111: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	38,  // 112: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	8,   // 113: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	23,  // 114: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	22,  // 115: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	8,   // 116: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	23,  // 117: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 118: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 119: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 120: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	26,  // 121: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
+	26,  // 122: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
+	26,  // 123: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
+	23,  // 124: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	23,  // 125: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	24,  // 126: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	24,  // 127: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	31,  // 128: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	32,  // 129: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	33,  // 130: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	34,  // 131: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	31,  // 132: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	35,  // 133: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	36,  // 134: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	37,  // 135: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 136: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	62,  // 137: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
+	13,  // 138: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	13,  // 139: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	8,   // 140: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	14,  // 141: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	8,   // 142: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	15,  // 143: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	19,  // 144: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	15,  // 145: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	16,  // 146: slipway.v1.Control.PauseGit:input_type -> slipway.v1.PauseGitRequest
+	17,  // 147: slipway.v1.Control.VisitPreview:input_type -> slipway.v1.VisitPreviewRequest
+	8,   // 148: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	42,  // 149: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	23,  // 150: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	39,  // 151: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
+	8,   // 152: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
+	40,  // 153: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
+	23,  // 154: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
+	23,  // 155: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
+	0,   // 156: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
+	41,  // 157: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
+	41,  // 158: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
+	141, // 159: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	23,  // 160: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	23,  // 161: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	142, // 162: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	143, // 163: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	23,  // 164: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	38,  // 165: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	74,  // 166: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	75,  // 167: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	79,  // 168: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	78,  // 169: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	5,   // 170: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	80,  // 171: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	80,  // 172: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	81,  // 173: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	80,  // 174: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	139, // 175: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	140, // 176: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	82,  // 177: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	86,  // 178: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	84,  // 179: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	85,  // 180: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 181: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	83,  // 182: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	87,  // 183: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	88,  // 184: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	89,  // 185: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	91,  // 186: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	92,  // 187: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	113, // 188: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	114, // 189: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	115, // 190: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	93,  // 191: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	94,  // 192: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	95,  // 193: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	95,  // 194: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	96,  // 195: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	97,  // 196: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	98,  // 197: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	99,  // 198: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	100, // 199: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	101, // 200: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	102, // 201: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	103, // 202: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	104, // 203: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	105, // 204: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	106, // 205: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	107, // 206: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	108, // 207: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	108, // 208: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	8,   // 209: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	109, // 210: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	110, // 211: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	110, // 212: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	111, // 213: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	112, // 214: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	116, // 215: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	117, // 216: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	119, // 217: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	120, // 218: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	121, // 219: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	122, // 220: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	123, // 221: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	124, // 222: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	125, // 223: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	125, // 224: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	125, // 225: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	126, // 226: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	127, // 227: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	129, // 228: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	131, // 229: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	132, // 230: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	132, // 231: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	133, // 232: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	134, // 233: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	117, // 234: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	135, // 235: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	136, // 236: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	137, // 237: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 238: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 239: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 240: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	1,   // 241: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
+	1,   // 242: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
+	2,   // 243: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 244: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 245: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 246: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 247: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 248: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 249: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 250: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 251: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 252: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 253: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 254: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 255: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 256: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 257: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 258: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 259: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 260: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	1,   // 261: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
+	1,   // 262: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
+	1,   // 263: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
+	0,   // 264: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
+	2,   // 265: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 266: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 267: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 268: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 269: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 270: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 272: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 273: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 274: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 275: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 276: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 277: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 278: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 279: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 280: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 281: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 282: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 283: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 284: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 285: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 286: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 287: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 288: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 289: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 290: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 291: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 292: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 293: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 294: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 295: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 296: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 297: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 298: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 299: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 300: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 301: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 302: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 303: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	51,  // 304: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	54,  // 305: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 306: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 307: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 308: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	63,  // 309: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 310: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	143, // 311: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 312: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 313: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 314: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	67,  // 315: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 316: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 317: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 318: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 319: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 320: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 321: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 322: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 323: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 324: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 325: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 326: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 327: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 328: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	2,   // 329: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 330: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 331: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 332: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 333: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 334: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 335: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 336: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 337: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 338: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 339: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 340: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 341: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	63,  // 342: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 343: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 344: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 345: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 346: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 347: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 348: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 349: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 350: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 351: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 352: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 353: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 354: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 355: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 356: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 357: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 358: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 359: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 360: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 361: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 362: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 363: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 364: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 365: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 366: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 367: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	0,   // 368: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
+	18,  // 369: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
+	2,   // 370: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 371: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 372: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 373: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 374: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 375: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 376: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 377: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 378: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 379: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 380: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 381: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 382: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 383: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 384: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	143, // 385: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 386: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 387: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 388: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 389: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 390: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 391: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 392: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 393: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 394: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 395: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 396: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 397: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 398: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 399: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 400: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 401: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 402: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 403: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 404: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 405: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 406: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	90,  // 407: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	2,   // 408: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 409: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 410: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 411: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 412: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 413: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 414: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 415: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 416: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 417: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 418: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 419: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 420: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 421: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 422: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 423: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 424: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 425: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 426: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 427: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 428: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 429: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 430: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 431: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 432: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 433: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 434: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 435: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 436: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 437: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	118, // 438: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 439: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	118, // 440: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 441: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 442: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 443: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 444: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 445: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 446: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 447: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 448: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	128, // 449: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	130, // 450: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 451: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 452: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 453: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	130, // 454: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 455: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	138, // 456: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	138, // 457: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	138, // 458: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 459: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	238, // [238:460] is the sub-list for method output_type
+	16,  // [16:238] is the sub-list for method input_type
+	16,  // [16:16] is the sub-list for extension type_name
+	16,  // [16:16] is the sub-list for extension extendee
+	0,   // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_control_proto_init() }
@@ -10301,17 +10618,17 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[52].OneofWrappers = []any{}
-	file_control_proto_msgTypes[69].OneofWrappers = []any{}
-	file_control_proto_msgTypes[71].OneofWrappers = []any{
+	file_control_proto_msgTypes[56].OneofWrappers = []any{}
+	file_control_proto_msgTypes[73].OneofWrappers = []any{}
+	file_control_proto_msgTypes[75].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[77].OneofWrappers = []any{}
-	file_control_proto_msgTypes[139].OneofWrappers = []any{
+	file_control_proto_msgTypes[81].OneofWrappers = []any{}
+	file_control_proto_msgTypes[143].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -10331,7 +10648,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   151,
+			NumMessages:   156,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -9,6 +9,7 @@
 // Nouns travel as documents: the JSON form of the Go type named beside the field. That form
 // is the only one they have outside memory: the CLI prints it, the HTTP API serves it and the
 // store keeps it, so that there is one encoding to document, to test and to keep compatible.
+// server/calls has each call with these types and its right, and a test holds this file against that.
 
 package pb
 
@@ -28,6 +29,8 @@ const (
 	Control_GetRack_FullMethodName                    = "/slipway.v1.Control/GetRack"
 	Control_ListTroubles_FullMethodName               = "/slipway.v1.Control/ListTroubles"
 	Control_Events_FullMethodName                     = "/slipway.v1.Control/Events"
+	Control_ExportRack_FullMethodName                 = "/slipway.v1.Control/ExportRack"
+	Control_ApplyRack_FullMethodName                  = "/slipway.v1.Control/ApplyRack"
 	Control_ListApps_FullMethodName                   = "/slipway.v1.Control/ListApps"
 	Control_GetApp_FullMethodName                     = "/slipway.v1.Control/GetApp"
 	Control_CreateApp_FullMethodName                  = "/slipway.v1.Control/CreateApp"
@@ -153,6 +156,8 @@ const (
 	Control_DeployGit_FullMethodName                  = "/slipway.v1.Control/DeployGit"
 	Control_SetPreviews_FullMethodName                = "/slipway.v1.Control/SetPreviews"
 	Control_ApprovePreview_FullMethodName             = "/slipway.v1.Control/ApprovePreview"
+	Control_PauseGit_FullMethodName                   = "/slipway.v1.Control/PauseGit"
+	Control_VisitPreview_FullMethodName               = "/slipway.v1.Control/VisitPreview"
 	Control_ListTimers_FullMethodName                 = "/slipway.v1.Control/ListTimers"
 	Control_SetTimer_FullMethodName                   = "/slipway.v1.Control/SetTimer"
 	Control_RunTimer_FullMethodName                   = "/slipway.v1.Control/RunTimer"
@@ -253,6 +258,10 @@ type ControlClient interface {
 	GetRack(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error)
 	ListTroubles(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	Events(ctx context.Context, in *EventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Document], error)
+	// ExportRack returns the settings of the rack, with references in the place of secrets.
+	ExportRack(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error)
+	// ApplyRack makes the settings of a file true: all of them, or none.
+	ApplyRack(ctx context.Context, in *ApplyRackRequest, opts ...grpc.CallOption) (*Document, error)
 	// Apps.
 	ListApps(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error)
 	GetApp(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
@@ -352,7 +361,7 @@ type ControlClient interface {
 	// Deployments.
 	ListDeployments(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	GetDeployment(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
-	// WatchDeployment sends api.DeploymentUpdate on every change and ends with the deployment.
+	// WatchDeployment sends every change, and ends with the deployment.
 	WatchDeployment(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Document], error)
 	// Services.
 	ListServices(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -399,6 +408,10 @@ type ControlClient interface {
 	DeployGit(ctx context.Context, in *GitRunRequest, opts ...grpc.CallOption) (*Document, error)
 	SetPreviews(ctx context.Context, in *SetPreviewsRequest, opts ...grpc.CallOption) (*Empty, error)
 	ApprovePreview(ctx context.Context, in *GitRunRequest, opts ...grpc.CallOption) (*Empty, error)
+	// PauseGit holds back the commits of the branch, or lets the newest one go.
+	PauseGit(ctx context.Context, in *PauseGitRequest, opts ...grpc.CallOption) (*Empty, error)
+	// VisitPreview returns an address that lets a browser into a preview behind the login of the rack.
+	VisitPreview(ctx context.Context, in *VisitPreviewRequest, opts ...grpc.CallOption) (*VisitPreviewReply, error)
 	// Timers.
 	ListTimers(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	SetTimer(ctx context.Context, in *SetTimerRequest, opts ...grpc.CallOption) (*Document, error)
@@ -510,7 +523,7 @@ type ControlClient interface {
 	RemoveLoginProvider(ctx context.Context, in *RemoveLoginProviderRequest, opts ...grpc.CallOption) (*Empty, error)
 	PutLoginRule(ctx context.Context, in *PutLoginRuleRequest, opts ...grpc.CallOption) (*Document, error)
 	RemoveLoginRule(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error)
-	// RemovePerson ends the logins of a person, and refuses new ones until AdmitPerson.
+	// RemovePerson ends the logins, tokens and open approvals of a person, and refuses new logins until AdmitPerson.
 	RemovePerson(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error)
 	AdmitPerson(ctx context.Context, in *LoginNameRequest, opts ...grpc.CallOption) (*Empty, error)
 	// The others need no token. They store something only for a person or a job that a rule matches.
@@ -580,6 +593,26 @@ func (c *controlClient) Events(ctx context.Context, in *EventsRequest, opts ...g
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_EventsClient = grpc.ServerStreamingClient[Document]
+
+func (c *controlClient) ExportRack(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ExportRack_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ApplyRack(ctx context.Context, in *ApplyRackRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ApplyRack_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
 
 func (c *controlClient) ListApps(ctx context.Context, in *ListAppsRequest, opts ...grpc.CallOption) (*Documents, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -1873,6 +1906,26 @@ func (c *controlClient) ApprovePreview(ctx context.Context, in *GitRunRequest, o
 	return out, nil
 }
 
+func (c *controlClient) PauseGit(ctx context.Context, in *PauseGitRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_PauseGit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) VisitPreview(ctx context.Context, in *VisitPreviewRequest, opts ...grpc.CallOption) (*VisitPreviewReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VisitPreviewReply)
+	err := c.cc.Invoke(ctx, Control_VisitPreview_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) ListTimers(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
@@ -2796,6 +2849,10 @@ type ControlServer interface {
 	GetRack(context.Context, *GetRackRequest) (*Document, error)
 	ListTroubles(context.Context, *AppRequest) (*Documents, error)
 	Events(*EventsRequest, grpc.ServerStreamingServer[Document]) error
+	// ExportRack returns the settings of the rack, with references in the place of secrets.
+	ExportRack(context.Context, *GetRackRequest) (*Document, error)
+	// ApplyRack makes the settings of a file true: all of them, or none.
+	ApplyRack(context.Context, *ApplyRackRequest) (*Document, error)
 	// Apps.
 	ListApps(context.Context, *ListAppsRequest) (*Documents, error)
 	GetApp(context.Context, *AppRequest) (*Document, error)
@@ -2895,7 +2952,7 @@ type ControlServer interface {
 	// Deployments.
 	ListDeployments(context.Context, *AppRequest) (*Documents, error)
 	GetDeployment(context.Context, *ObjectRequest) (*Document, error)
-	// WatchDeployment sends api.DeploymentUpdate on every change and ends with the deployment.
+	// WatchDeployment sends every change, and ends with the deployment.
 	WatchDeployment(*ObjectRequest, grpc.ServerStreamingServer[Document]) error
 	// Services.
 	ListServices(context.Context, *AppRequest) (*Documents, error)
@@ -2942,6 +2999,10 @@ type ControlServer interface {
 	DeployGit(context.Context, *GitRunRequest) (*Document, error)
 	SetPreviews(context.Context, *SetPreviewsRequest) (*Empty, error)
 	ApprovePreview(context.Context, *GitRunRequest) (*Empty, error)
+	// PauseGit holds back the commits of the branch, or lets the newest one go.
+	PauseGit(context.Context, *PauseGitRequest) (*Empty, error)
+	// VisitPreview returns an address that lets a browser into a preview behind the login of the rack.
+	VisitPreview(context.Context, *VisitPreviewRequest) (*VisitPreviewReply, error)
 	// Timers.
 	ListTimers(context.Context, *AppRequest) (*Documents, error)
 	SetTimer(context.Context, *SetTimerRequest) (*Document, error)
@@ -3053,7 +3114,7 @@ type ControlServer interface {
 	RemoveLoginProvider(context.Context, *RemoveLoginProviderRequest) (*Empty, error)
 	PutLoginRule(context.Context, *PutLoginRuleRequest) (*Document, error)
 	RemoveLoginRule(context.Context, *LoginNameRequest) (*Empty, error)
-	// RemovePerson ends the logins of a person, and refuses new ones until AdmitPerson.
+	// RemovePerson ends the logins, tokens and open approvals of a person, and refuses new logins until AdmitPerson.
 	RemovePerson(context.Context, *LoginNameRequest) (*Empty, error)
 	AdmitPerson(context.Context, *LoginNameRequest) (*Empty, error)
 	// The others need no token. They store something only for a person or a job that a rule matches.
@@ -3093,6 +3154,12 @@ func (UnimplementedControlServer) ListTroubles(context.Context, *AppRequest) (*D
 }
 func (UnimplementedControlServer) Events(*EventsRequest, grpc.ServerStreamingServer[Document]) error {
 	return status.Error(codes.Unimplemented, "method Events not implemented")
+}
+func (UnimplementedControlServer) ExportRack(context.Context, *GetRackRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ExportRack not implemented")
+}
+func (UnimplementedControlServer) ApplyRack(context.Context, *ApplyRackRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ApplyRack not implemented")
 }
 func (UnimplementedControlServer) ListApps(context.Context, *ListAppsRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListApps not implemented")
@@ -3469,6 +3536,12 @@ func (UnimplementedControlServer) SetPreviews(context.Context, *SetPreviewsReque
 func (UnimplementedControlServer) ApprovePreview(context.Context, *GitRunRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method ApprovePreview not implemented")
 }
+func (UnimplementedControlServer) PauseGit(context.Context, *PauseGitRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method PauseGit not implemented")
+}
+func (UnimplementedControlServer) VisitPreview(context.Context, *VisitPreviewRequest) (*VisitPreviewReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method VisitPreview not implemented")
+}
 func (UnimplementedControlServer) ListTimers(context.Context, *AppRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListTimers not implemented")
 }
@@ -3806,6 +3879,42 @@ func _Control_Events_Handler(srv interface{}, stream grpc.ServerStream) error {
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_EventsServer = grpc.ServerStreamingServer[Document]
+
+func _Control_ExportRack_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ExportRack(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ExportRack_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ExportRack(ctx, req.(*GetRackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ApplyRack_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ApplyRackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ApplyRack(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ApplyRack_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ApplyRack(ctx, req.(*ApplyRackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _Control_ListApps_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListAppsRequest)
@@ -6007,6 +6116,42 @@ func _Control_ApprovePreview_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_PauseGit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PauseGitRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PauseGit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PauseGit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PauseGit(ctx, req.(*PauseGitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_VisitPreview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VisitPreviewRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).VisitPreview(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_VisitPreview_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).VisitPreview(ctx, req.(*VisitPreviewRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_ListTimers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AppRequest)
 	if err := dec(in); err != nil {
@@ -7614,6 +7759,14 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Control_ListTroubles_Handler,
 		},
 		{
+			MethodName: "ExportRack",
+			Handler:    _Control_ExportRack_Handler,
+		},
+		{
+			MethodName: "ApplyRack",
+			Handler:    _Control_ApplyRack_Handler,
+		},
+		{
 			MethodName: "ListApps",
 			Handler:    _Control_ListApps_Handler,
 		},
@@ -8088,6 +8241,14 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ApprovePreview",
 			Handler:    _Control_ApprovePreview_Handler,
+		},
+		{
+			MethodName: "PauseGit",
+			Handler:    _Control_PauseGit_Handler,
+		},
+		{
+			MethodName: "VisitPreview",
+			Handler:    _Control_VisitPreview_Handler,
 		},
 		{
 			MethodName: "ListTimers",

@@ -18,7 +18,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/machine"
-	"slipway/api/pb"
 	"slipway/e2e/await"
 	"slipway/raftstore"
 	"slipway/raftstore/keyring"
@@ -26,6 +25,7 @@ import (
 	"slipway/server"
 	"slipway/server/auth"
 	"slipway/server/blobs/objects"
+	"slipway/server/calls"
 	"slipway/server/control"
 	"slipway/server/edge/certificates"
 	"slipway/server/steps"
@@ -109,7 +109,7 @@ func (r *testRack) serve(t testing.TB, service *control.Server) func() {
 	}
 	guard := auth.NewGuard(r.store, time.Now)
 	s := grpc.NewServer(append(guard.ServerOptions(nil), grpc.Creds(credentials.NewTLS(r.self.Server())))...)
-	pb.RegisterControlServer(s, service)
+	calls.Register(s, service.Handlers())
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -247,7 +247,8 @@ type callers struct{}
 
 func (callers) Actor(ctx context.Context) string                         { return auth.Actor(ctx) }
 func (callers) Visible(ctx context.Context, app api.AppName) bool        { return auth.Visible(ctx, app) }
-func (callers) CanExec(ctx context.Context) bool                         { return auth.CanExec(ctx) }
+func (callers) CanExec(ctx context.Context, app api.AppName) bool        { return auth.CanExec(ctx, app) }
+func (callers) Needs(ctx context.Context) string                         { return auth.Needs(ctx) }
 func (callers) IsAdmin(ctx context.Context) bool                         { return auth.IsAdmin(ctx) }
 func (callers) Pass(ctx context.Context) (token, pass string, link bool) { return auth.Pass(ctx) }
 

@@ -189,12 +189,14 @@ func runNode(
 	}
 	registry := newRegistry()
 	proxy := router.Dial(p.routerSocket())
+	routing := newRouting(proxy, p.data("router-settings.json"))
 	node, err := agent.OpenNode(ctx, agent.Options{
 		Dir: p.data("node"), Run: p.run("net"), Addr: f.addr, Direct: network.Direct(f.direct), Rack: m.rack.Name,
 		Cluster: m.identity.Name().Cluster, ID: api.NodeID(m.identity.Name().ID), Version: version,
-		Server: m.conn, Servers: m.setServers, Runtime: engine, Ingress: proxy, NamesFile: p.namesFile(),
-		Privileged: f.privileged, Devices: f.devices, Attributes: cloud.attributes, Ending: cloud.ending,
-		Layers: engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
+		Server: m.conn, Servers: m.setServers, Runtime: engine, Ingress: routing, NamesFile: p.namesFile(),
+		Privileged: f.privileged, Devices: f.devices, Ending: cloud.ending,
+		Attributes: f.edge.describe(cloud.attributes),
+		Layers:     engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
 		WireGuard:   network.WireGuard{Addr: tunnel, Process: wireGuardProcess{p}},
 		RouterCalls: proxy.TakeCalls,
 		Record: []history.Job{
@@ -207,17 +209,18 @@ func runNode(
 	if err != nil {
 		return err
 	}
-	f.edge.distrust(node.Cluster())
-	ingress, err := routerDaemon(p, f, j.http, j.https)
-	if err != nil {
-		return err
+	ingress := func(s api.RouterSettings) (*daemon.Daemon, error) {
+		own := f
+		own.edge = f.edge.or(s)
+		own.edge.distrust(node.Cluster())
+		return routerDaemon(p, own, j.http, j.https)
 	}
 	metrics, err := listenMetrics(f.metrics, log)
 	if err != nil {
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return ingress.Supervise(ctx, log) })
+	group.Go(func() error { return routing.supervise(ctx, ingress, log) })
 	if own != nil {
 		group.Go(func() error { return own.Supervise(ctx, log) })
 	}

@@ -59,10 +59,10 @@ func (f *serverFlags) register(cmd *cobra.Command) {
 		"how long certificates of machines are valid; they are renewed automatically")
 	cmd.Flags().StringVar(&f.resolver, "resolver", "",
 		"HOST:PORT of a DNS server that knows where the domains of apps lead for clients outside; the one of this machine if empty")
-	cmd.Flags().IntVar(&f.releases, "keep-releases", reap.ReleasesPerApp,
-		"how many releases of each app the rack keeps, with their images; the same on all servers")
+	cmd.Flags().IntVar(&f.releases, "keep-releases", 0,
+		"how many releases of each app are kept, with their images, while this server leads; 0 for the rack's setting, or 100")
 	cmd.Flags().IntVar(&f.releaseDays, "keep-releases-days", 0,
-		"also delete releases that are older, except the newest three of each app; 0 for any age")
+		"also delete releases that are older, except the newest three of each app; 0 for the rack's setting, or any age")
 	cmd.Flags().BoolVar(&f.debug, "debug", false, "log more")
 	cmd.Flags().StringVar(&f.log, "log", "", "log file; stderr if empty")
 }
@@ -179,7 +179,7 @@ const releaseDaysMax = 36500
 
 // check returns an error for a wrong value among the flags that dev also has.
 func (f *serverFlags) check() error {
-	if f.releases < reap.ReleasesMin {
+	if f.releases != 0 && f.releases < reap.ReleasesMin {
 		return api.Errorf(api.CodeInvalid, "--keep-releases %d leaves too little to roll back to; use %d or more", f.releases,
 			reap.ReleasesMin)
 	}

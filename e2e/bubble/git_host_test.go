@@ -122,27 +122,32 @@ func (f *forge) say(pull int, user, text string) {
 }
 
 func (f *forge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	f.mu.Lock()
+	f.calls++
+	refuse := f.refuse
+	f.mu.Unlock()
+	if refuse != nil {
+		refuse(w, r)
+		return
+	}
+	f.serve(w, r)
+}
+
+func (f *forge) serve(w http.ResponseWriter, r *http.Request) {
 	var in struct {
 		Body, State, Context string
 		Config               struct{ Secret string }
 	}
 	_ = json.NewDecoder(r.Body).Decode(&in) // most calls have none
 	f.mu.Lock()
-	f.calls++
-	refuse, out := f.refuse, any(nil)
-	if refuse == nil {
-		out = f.answer(r.Method, strings.TrimPrefix(r.URL.Path, "/api/v1"), in.Body, in.Context, in.State, in.Config.Secret)
-	}
+	out := f.answer(r.Method, strings.TrimPrefix(r.URL.Path, "/api/v1"), in.Body, in.Context, in.State, in.Config.Secret)
 	text, _ := json.Marshal(out) // they are maps and lists
 	f.mu.Unlock()
-	switch {
-	case refuse != nil:
-		refuse(w, r)
-	case out == nil:
+	if out == nil {
 		http.NotFound(w, r)
-	default:
-		_, _ = w.Write(text) // the rack may have left
+		return
 	}
+	_, _ = w.Write(text) // the rack may have left
 }
 
 func (f *forge) answer(method, path, body, name, state, secret string) any {
@@ -180,6 +185,8 @@ func (f *forge) answer(method, path, body, name, state, secret string) any {
 			all = append(all, object{"context": name, "status": state})
 		}
 		return object{"statuses": all}
+	case call == "GET teams":
+		return []int{}
 	case call == "GET pulls" && number == 0:
 		all := []object{}
 		for _, p := range f.pulls {

@@ -85,7 +85,7 @@ func TestAPreviewExpires(t *testing.T) {
 		waiting := f.propose(2, 1, version(4))
 		f.becomes(waiting, api.RunWaiting, "pending")
 		r.await("the end of the preview", 15*time.Minute, gone)
-		f.awaitComment(1, "removed. The next commit brings it back.")
+		f.awaitComment(1, "removed, because it has expired")
 		f.becomes(waiting, api.RunLive, "success") // it has got the room
 		f.with(func() { delete(f.pulls, 2) })
 		time.Sleep(5 * time.Minute) // virtual time

@@ -50,7 +50,7 @@ func TestTheRackDoesNotSwitchInCircles(t *testing.T) {
 	}
 	r.intact()
 
-	s = r.scene(0) // no standby can serve either
+	r.whole(3) // next, no standby can serve either
 	for _, d := range r.disks {
 		d.freeze()
 	}

@@ -98,13 +98,19 @@ func (c *change) bindToken(t *Token) {
 	if c.Format() < FormatApart {
 		return
 	}
-	for _, name := range t.Apps {
-		if a, ok := c.App(name); ok {
-			t.Lives = append(t.Lives, lifeOf(a))
-		} else if len(slices.Collect(c.DeletedAppsNamed(name))) == 0 {
-			t.Lives = append(t.Lives, appLife{App: name})
+	grants := t.Grants()
+	for i := range grants {
+		g := &grants[i]
+		g.Lives = nil
+		for _, name := range g.Apps {
+			if a, ok := c.App(name); ok {
+				g.Lives = append(g.Lives, lifeOf(a))
+			} else if len(slices.Collect(c.DeletedAppsNamed(name))) == 0 {
+				g.Lives = append(g.Lives, appLife{App: name})
+			}
 		}
 	}
+	t.SetGrants(grants)
 }
 
 // bindTokens lets the tokens of an older format keep the apps that they reach by name: those that exist, and the
@@ -136,16 +142,18 @@ func (c *change) bindNewApp(a *api.App) {
 	if c.Format() < FormatApart {
 		return
 	}
-	for _, stored := range slices.Collect(c.Tokens()) {
-		if stored.Awaits(a.Name) || stored.Name == c.actor && slices.Contains(stored.Apps, a.Name) {
-			t := *stored
-			t.Lives = slices.DeleteFunc(slices.Clone(t.Lives), func(l appLife) bool {
-				return l.App == a.Name && !c.restorable(l)
-			})
-			t.Lives = append(t.Lives, lifeOf(a))
-			c.saveToken(t)
-			c.bindRules(&t, a)
+	bound := c.changeGrants(func(t *Token, g *Grant) bool {
+		if !slices.Contains(g.Apps, a.Name) || !t.Awaits(a.Name) && t.Name != c.actor {
+			return false
 		}
+		g.Lives = slices.DeleteFunc(slices.Clone(g.Lives), func(l appLife) bool {
+			return l.App == a.Name && !c.restorable(l)
+		})
+		g.Lives = append(g.Lives, lifeOf(a))
+		return true
+	})
+	for _, t := range bound {
+		c.bindRules(t, a)
 	}
 }
 

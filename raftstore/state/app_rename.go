@@ -341,11 +341,7 @@ func (r *renaming) moveRights(a *api.App) {
 		*names = slices.Compact(slices.Sorted(slices.Values(*names)))
 		return true
 	}
-	for _, old := range slices.Collect(r.Tokens()) {
-		if t := *old; follow(&t.Apps, &t.Lives) {
-			r.saveToken(t)
-		}
-	}
+	r.changeGrants(func(_ *Token, g *Grant) bool { return follow(&g.Apps, &g.Lives) })
 	for _, old := range slices.Collect(r.LoginRules()) {
 		if rule := *old; follow(&rule.Apps, &rule.Lives) {
 			put(r.change, &r.loginRules, rule.Name, &rule)

@@ -240,6 +240,10 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.changePasses(cmd)
 	case loginCommand:
 		return cmd.changeLogins(c)
+	case PutSettings:
+		return c.putSettings(cmd.Settings)
+	case ApplySettings:
+		return c.applySettings(cmd)
 	case ConfigureRack:
 		return c.configureRack(cmd)
 	case PutServer:

@@ -8,7 +8,7 @@ import (
 	"slipway/api"
 )
 
-// The most channels of the rack itself, and of each app.
+// The most channels of the rack itself, and of each app and team.
 const (
 	RackChannelsMax = 20
 	AppChannelsMax  = 5
@@ -38,7 +38,7 @@ func (PutChannel) Type() string    { return "put_channel" }
 func (RemoveChannel) Type() string { return "remove_channel" }
 
 // channelKey is also the prefix of the keys of its incidents and messages.
-func channelKey(k api.ChannelKey) string { return string(k.App) + "/" + k.Name + "/" }
+func channelKey(k api.ChannelKey) string { return k.Owner() + "/" + k.Name + "/" }
 
 // Channel returns a channel.
 func (v *View) Channel(k api.ChannelKey) (*Channel, bool) { return v.channels.Get(channelKey(k)) }
@@ -54,13 +54,27 @@ func (v *View) ChannelsOf(app api.AppName) iter.Seq[*Channel] {
 	return v.channels.Values(string(app) + "/")
 }
 
+// ChannelsBeside iterates over the channels with the owner of a key.
+func (v *View) ChannelsBeside(k api.ChannelKey) iter.Seq[*Channel] {
+	return v.channels.Values(k.Owner() + "/")
+}
+
+// channelsFor returns the channels that hear of an app: those of the rack, its own, and those of its team.
+func (v *View) channelsFor(app api.AppName) []*Channel {
+	all := slices.AppendSeq(slices.Collect(v.ChannelsOf("")), v.ChannelsOf(app))
+	if t := v.TeamOf(app); t != nil {
+		all = slices.AppendSeq(all, v.ChannelsBeside(api.ChannelKey{Team: t.Name}))
+	}
+	return all
+}
+
 // FindChannel is Channel with an error that names the others.
 func (v *View) FindChannel(k api.ChannelKey) (*Channel, *api.Error) {
 	if found, ok := v.Channel(k); ok {
 		return found, nil
 	}
 	var known []string
-	for other := range v.ChannelsOf(k.App) {
+	for other := range v.ChannelsBeside(k) {
 		known = append(known, other.Name)
 	}
 	return nil, api.NotFoundSee("channel", k.Name, known, "slipway alerts")
@@ -75,9 +89,15 @@ func (c *change) eraseChannel(k api.ChannelKey) {
 }
 
 func (c *change) putChannel(asked Channel) *api.Error {
-	limit := RackChannelsMax
-	if asked.App != "" {
+	limit, owner := RackChannelsMax, appOrRack(asked.App)
+	if asked.Owner() != "" {
 		limit = AppChannelsMax
+	}
+	if asked.Team != "" {
+		if _, err := c.team(asked.Team); err != nil {
+			return err
+		}
+		owner = "team " + string(asked.Team)
 	}
 	old, known := c.Channel(asked.ChannelKey)
 	a, exists := c.App(asked.App)
@@ -86,9 +106,9 @@ func (c *change) putChannel(asked Channel) *api.Error {
 		return api.Errorf(api.CodeInvalid, "a channel needs a name and a URL")
 	case asked.App != "" && (!exists || a.Deleting):
 		return api.NotFoundSee("app", string(asked.App), nil, "slipway apps")
-	case !known && len(slices.Collect(c.ChannelsOf(asked.App))) >= limit:
+	case !known && len(slices.Collect(c.ChannelsBeside(asked.ChannelKey))) >= limit:
 		return api.Errorf(api.CodeExhausted, "%s has %d channels, the limit; remove one: slipway alerts remove NAME",
-			appOrRack(asked.App), limit)
+			owner, limit)
 	case known && (old.Kind == api.ChannelHeartbeat) != (asked.Kind == api.ChannelHeartbeat):
 		return api.Errorf(api.CodeConflict, "channel %s is of the kind %s, which cannot become %s; choose another name",
 			old.Name, old.Kind, asked.Kind)
@@ -101,7 +121,7 @@ func (c *change) putChannel(asked Channel) *api.Error {
 	r.Sealed, r.Version, r.Problem, r.Failing = asked.Sealed, max(c.Index(), r.Version+1), "", time.Time{}
 	c.saveChannel(r)
 	c.value = r.Name
-	c.event("channel."+what, r.App, r.Name, string(r.Kind)+" at "+r.To)
+	c.event("channel."+what, r.App, r.Object(), string(r.Kind)+" at "+r.To)
 	return nil
 }
 
@@ -111,7 +131,7 @@ func (c *change) removeChannel(k api.ChannelKey) *api.Error {
 		return err
 	}
 	c.eraseChannel(k)
-	c.event("channel.removed", k.App, k.Name, string(r.Kind)+" at "+r.To)
+	c.event("channel.removed", k.App, k.Object(), string(r.Kind)+" at "+r.To)
 	return nil
 }
 

@@ -72,7 +72,7 @@ func (v *View) oldestMessage(k api.ChannelKey) (string, *api.Message) {
 
 // noteUntold remembers the end of a deployment for the channels that want to know.
 func (c *change) noteUntold(d *api.Deployment) {
-	for _, old := range slices.Concat(slices.Collect(c.ChannelsOf("")), slices.Collect(c.ChannelsOf(d.App))) {
+	for _, old := range c.channelsFor(d.App) {
 		if r := *old; r.Deployments {
 			if r.Untold = append(slices.Clip(r.Untold), d.ID); len(r.Untold) > OutboxMax {
 				r.Untold, r.Dropped = r.Untold[1:], r.Dropped+1

@@ -23,8 +23,8 @@ func (rack Rack) ConsoleHost() string {
 	return rack.Console + "." + rack.Domain
 }
 
-// ConsoleKey names the route of the console. No app can have such a name.
-var ConsoleKey = api.ServiceKey{App: "_rack", Service: "console"}
+// ConsoleKey names the route of the console.
+var ConsoleKey = api.ConsoleKey
 
 // consoleTimeout is how long the console may be silent. Some actions take a while, such as reading an upload.
 const consoleTimeout = 10 * time.Minute

@@ -54,6 +54,7 @@ const (
 	FormatPlaces       = 13 // the rack chooses where resources are, runs buckets and mailboxes, and gives Postgres TLS
 	FormatDocker       = 13 // steady addresses, services that end, files outside of volumes, updates and catalogues
 	FormatSickness     = 13 // sick primaries are replaced; strict databases, poolers, and archives of MySQL
+	FormatCompany      = 13 // several roles in a token, channels of teams, settings of the rack, tags and pauses of git
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 
@@ -106,7 +107,7 @@ func Later() map[uint32][]Command {
 			BeginClone{}, MoveClone{}, EndClone{}, DropClone{},
 			HoldChanges{}, BeginRename{}, RenameApp{}, EndRename{}, PutShared{}, NoteShared{}, RemoveShared{},
 			SetDomain{}, ForgetDomain{}, PutBucketKeys{}, PutCatalogue{}, MoveTrial{},
-			NoteSickness{}, SetStrict{},
+			NoteSickness{}, SetStrict{}, PutSettings{}, ApplySettings{}, PauseGit{},
 		},
 	}
 	maps.Copy(later, upcoming())

@@ -1,7 +1,11 @@
 package state
 
 import (
+	"cmp"
 	"iter"
+	"path"
+	"slices"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -13,6 +17,20 @@ type GitHost struct {
 	Sealed []byte // its GitSecrets, encrypted with the servers' keyring
 	// Version changes whenever it is stored.
 	Version uint64
+}
+
+// Allows reports whether a host lets others than admins connect an app to a repository. Members of a team
+// choose the names of its apps, so these do not count.
+func (h *GitHost) Allows(repository string, a *api.App) bool {
+	matches := func(pattern, name string) bool {
+		ok, _ := path.Match(strings.ToLower(pattern), strings.ToLower(name)) // it was checked
+		return ok
+	}
+	return slices.ContainsFunc(h.Allow, func(rule string) bool {
+		repositories, apps, limited := strings.Cut(rule, "=")
+		return matches(repositories, repository) &&
+			(!limited || a.Team == "" && matches(apps, string(a.Name)) || a.Team != "" && apps == "team:"+string(a.Team))
+	})
 }
 
 // GitSecrets is the secret part of a git host.
@@ -33,6 +51,8 @@ type GitConnection struct {
 	Runs    int // how many it has had
 	// Hook stands for the webhook that the host has; "" for none.
 	Hook string `json:",omitempty"`
+	// Settled is the last commit that was deployed or rejected. It stays when the app is rolled back.
+	Settled string `json:",omitempty" since:"13"`
 }
 
 // Commands about git hosts and connections.
@@ -53,6 +73,12 @@ type (
 	NoteGit struct {
 		App                               api.AppName
 		Repository, Problem, Hook, NoHook string
+		Reason                            api.Reason `json:",omitempty" since:"13"`
+	}
+	// PauseGit lets the commits of a connection wait, or go on.
+	PauseGit struct {
+		App    api.AppName
+		Paused bool `json:",omitempty"`
 	}
 )
 
@@ -62,6 +88,7 @@ func (RemoveGitHost) Type() string { return "remove_git_host" }
 func (ConnectGit) Type() string    { return "connect_git" }
 func (DisconnectGit) Type() string { return "disconnect_git" }
 func (ForgetGit) Type() string     { return "forget_git" }
+func (PauseGit) Type() string      { return "pause_git" }
 func (NoteGit) Type() string       { return "note_git" }
 
 // gitCommand is a command about git hosts, connections, runs or previews.
@@ -171,12 +198,12 @@ func (cmd ConnectGit) changeGit(c *change) *api.Error {
 	case known:
 		g = *old
 	}
-	if s := cmd.Settings; s.Branch != g.Branch || s.Dir != g.Dir || s.Manifest != g.Manifest {
+	if s := cmd.Settings; s.Branch != g.Branch || s.Dir != g.Dir || s.Manifest != g.Manifest || s.Tag != g.Tag {
 		g.Head = "" // so that it is deployed
 	}
 	g.GitSettings, g.RepositoryID, g.Author, g.Changed = cmd.Settings, cmd.RepositoryID, c.actor, c.Index()
 	c.saveConnection(g)
-	c.event("git.connected", a.Name, g.Repository, "branch "+g.Branch)
+	c.event("git.connected", a.Name, g.Repository, g.Follows())
 	return nil
 }
 
@@ -218,6 +245,25 @@ func (cmd NoteGit) changeGit(c *change) *api.Error {
 		g.Failing = c.at
 	}
 	g.Repository, g.Problem, g.Hook, g.NoHook = cmd.Repository, cmd.Problem, cmd.Hook, cmd.NoHook
+	g.Reason = cmd.Reason
 	c.saveConnection(g)
+	return nil
+}
+
+func (cmd PauseGit) changeGit(c *change) *api.Error {
+	old, err := c.Connected(cmd.App)
+	if err != nil {
+		return err
+	}
+	if cmd.Paused == (old.PausedBy != "") {
+		return nil
+	}
+	g, event := *old, "git.resumed"
+	g.PausedBy, g.Paused = "", time.Time{}
+	if cmd.Paused {
+		g.PausedBy, g.Paused, event = cmp.Or(c.actor, "rack"), c.at, "git.paused"
+	}
+	c.saveConnection(g)
+	c.event(event, g.App, g.Repository, "")
 	return nil
 }

@@ -27,6 +27,8 @@ type (
 		Status     api.GitRunStatus
 		Message    string
 		Deployment api.DeploymentID
+		// Rejected means that a person has rejected its proposal.
+		Rejected bool `json:",omitempty" since:"13"`
 	}
 	// TellGitRun records that the host knows a status of a run.
 	TellGitRun struct {
@@ -55,10 +57,11 @@ func (v *View) GitRuns(app api.AppName) []*api.GitRun {
 	return slices.Collect(v.gitRuns.Values(string(app) + "/"))
 }
 
-// LastGitRun returns the newest run of a pull request, or with 0 of the app itself; nil if there is none.
+// LastGitRun returns the newest run of a pull request, or with 0 of the app itself; nil if there is none. A commit
+// that asks to be skipped does not count.
 func (v *View) LastGitRun(app api.AppName, pull int) *api.GitRun {
 	for r := range v.gitRuns.Values(string(app) + "/") {
-		if r.Pull == pull {
+		if r.Pull == pull && !r.Skip {
 			return r
 		}
 	}
@@ -76,6 +79,33 @@ func (v *View) DeployedGitRun(app api.AppName) *api.GitRun {
 		}
 	}
 	return nil
+}
+
+// Origin returns the build whose images a build has: itself, unless it was promoted from one that is on record.
+func (v *View) Origin(b *api.Build) *api.Build {
+	for from, ok := v.Build(b.Promoted); ok; from, ok = v.Build(b.Promoted) {
+		b = from
+	}
+	return b
+}
+
+// CommitOf returns what the rack knows of the commit of a build; the zero value if it has none.
+func (v *View) CommitOf(id api.BuildID) api.Commit {
+	b, ok := v.Build(id)
+	if !ok || b.GitSHA == "" {
+		return api.Commit{}
+	}
+	b = v.Origin(b)
+	c, app := api.Commit{Hash: b.GitSHA, Title: b.Description, Author: b.Author}, b.App
+	if a, ok := v.App(app); ok && a.Preview != nil {
+		app = a.Preview.App
+	}
+	for _, r := range v.GitRuns(app) {
+		if r.Build == b.ID {
+			c.Title = r.Title
+		}
+	}
+	return c
 }
 
 func (c *change) saveGitRun(r api.GitRun) {
@@ -129,6 +159,15 @@ func (cmd MoveGitRun) changeGit(c *change) *api.Error {
 	if r.Status.Ended() {
 		r.Ended = c.at
 		c.event("git."+string(r.Status), r.App, r.Commit, r.Message)
+		overtaken := r.Status == api.RunSuperseded && c.LastGitRun(r.App, 0) != old
+		d, deployed := c.Deployment(r.Deployment)
+		if r.Pull == 0 && (cmd.Rejected || deployed && d.Status != api.DeployFailed && !overtaken) &&
+			c.Format() >= FormatCompany {
+			stored, _ := c.GitConnection(r.App) // runs go with it
+			g := *stored
+			g.Settled = r.Commit
+			c.saveConnection(g)
+		}
 	}
 	c.saveGitRun(r)
 	return nil

@@ -55,7 +55,7 @@ func (cmd LogInJob) Check(v *View) *api.Error {
 
 // NameOf returns the name of the token, if Check allows the login. No static token can have it. All runs share it, so
 // that they displace only each other in the audit log.
-func (cmd LogInJob) NameOf(v *View) string { return "ci:" + grant(v.rulesOfJob(&cmd.Job)).Rules[0] }
+func (cmd LogInJob) NameOf(v *View) string { return "ci:" + v.grant(v.rulesOfJob(&cmd.Job)).Rules[0] }
 
 func (cmd LogInJob) changeLogins(c *change) *api.Error {
 	if old, ok := c.Token(cmd.Token); cmd.Token == "" || len(cmd.Hash) == 0 || ok && old.Job == nil {
@@ -64,7 +64,7 @@ func (cmd LogInJob) changeLogins(c *change) *api.Error {
 	if err := cmd.Check(&c.View); err != nil {
 		return err
 	}
-	t := grant(c.rulesOfJob(&cmd.Job))
+	t := c.grant(c.rulesOfJob(&cmd.Job))
 	t.ID, t.Name, t.Hash, t.Job = cmd.Token, cmd.NameOf(&c.View), cmd.Hash, &cmd.Job
 	t.Created, t.Expires = c.at, c.at.Add(JobLife)
 	t.Narrowed = int(c.index) // the job may have had this secret before, with the rights of a rule that is gone

@@ -15,6 +15,8 @@ type Claims struct {
 	api.Person
 	Domain string   `json:",omitempty"` // of the e-mail address, in lower case, if that is verified
 	Groups []string `json:",omitempty"`
+	// Names are the address and the user name, also if nobody has verified them. They only ever refuse something.
+	Names []string `json:",omitempty" since:"13"`
 }
 
 // Person is somebody who has logged in. A person has one token, whose secret nobody knows. Each browser and each CLI
@@ -62,8 +64,13 @@ type (
 		Refused bool    `json:",omitempty"`
 		Same    bool    `json:",omitempty"`
 	}
-	// RemovePerson ends the logins of a person, and refuses new ones.
-	RemovePerson struct{ Name string }
+	// RemovePerson ends the logins of a person, and refuses new ones. It also revokes the static token of that name and
+	// those that the person has created, and takes back what they have proposed or approved. With Block, Name may be an
+	// address that the rack does not know.
+	RemovePerson struct {
+		Name  string
+		Block bool `json:",omitempty" since:"13"`
+	}
 	// AdmitPerson lets a person who was removed log in again.
 	AdmitPerson struct{ Name string }
 )
@@ -94,12 +101,16 @@ func (v *View) Approved(pass string) bool {
 // Check returns why Apply would refuse the login. Servers ask first, so that strangers write nothing into the log.
 func (cmd LogInPerson) Check(v *View) *api.Error {
 	p, known := v.Person(cmd.Claims.Person)
+	blocked := v.blocked(append([]string{cmd.Name}, cmd.Claims.Names...))
 	switch provider, ok := v.LoginProvider(); {
 	case !ok || provider.Issuer != cmd.Claims.Issuer:
 		return api.Errorf(api.CodeConflict, "the login provider of the rack has changed; log in again")
 	case known && p.Removed:
 		return api.Errorf(api.CodeDenied, "%s was removed from this rack; an admin can undo that: slipway logins admit %s",
 			p.Name, p.Name)
+	case blocked != "":
+		return api.Errorf(api.CodeDenied, "%s was removed from this rack; an admin can undo that: slipway logins admit %[1]s",
+			blocked)
 	case len(v.rulesOf(&cmd.Claims)) == 0:
 		return api.Errorf(api.CodeDenied, "no rule of this rack gives %s a role; ask an admin for one. "+
 			"The provider sent the subject %q, the verified domain %q and the groups %q", cmd.Name, cmd.Claims.Subject,
@@ -148,7 +159,7 @@ func (cmd LogInPerson) changeLogins(c *change) *api.Error {
 		return err
 	}
 	p := Person{Claims: cmd.Claims, Name: cmd.NameOf(&c.View), Checked: c.at, Sealed: cmd.Sealed}
-	t := grant(c.rulesOf(&p.Claims))
+	t := c.grant(c.rulesOf(&p.Claims))
 	t.ID, t.Name, t.Hash, t.Created, t.Person = cmd.Token, p.Name, cmd.Hash, c.at, &cmd.Claims.Person
 	if old, ok := c.Person(p.Person); ok {
 		if kept, ok := c.Token(old.Token); ok && c.at.Before(kept.Expires) {
@@ -208,7 +219,7 @@ func (c *change) regrant(p Person, t Token) {
 		return
 	}
 	before := tokenSummary(&t)
-	t.take(grant(rules))
+	t.take(c.grant(rules))
 	if after := tokenSummary(&t); after != before {
 		c.event("login.changed", "", p.Name, after)
 	}
@@ -241,26 +252,4 @@ func (v *View) personNamed(name string) (Person, *api.Error) {
 		known = append(known, p.Name)
 	}
 	return Person{}, api.NotFoundSee("person", name, known, "slipway logins")
-}
-
-func (cmd RemovePerson) changeLogins(c *change) *api.Error {
-	p, err := c.personNamed(cmd.Name)
-	if err != nil {
-		return err
-	}
-	p.Removed = true
-	c.event("login.person-removed", "", p.Name, "")
-	c.logOut(p, "the person was removed")
-	return nil
-}
-
-func (cmd AdmitPerson) changeLogins(c *change) *api.Error {
-	p, err := c.personNamed(cmd.Name)
-	if err != nil {
-		return err
-	}
-	p.Removed = false
-	c.savePerson(p)
-	c.event("login.person-admitted", "", p.Name, "")
-	return nil
 }

@@ -65,7 +65,7 @@ func (cmd PutLoginRule) changeLogins(c *change) *api.Error {
 		}
 	}
 	put(c, &c.loginRules, r.Name, &r)
-	given := grant([]*LoginRule{&r})
+	given := c.grant([]*LoginRule{&r})
 	c.event("login.rule-set", "", r.Name, r.Who()+": "+tokenSummary(&given))
 	c.followRule(r.Name)
 	return nil
@@ -177,40 +177,20 @@ func (v *View) rulesFor(matches func(*LoginRule) bool) (found []*LoginRule) {
 	return found
 }
 
-// roleRank orders the roles of users: each may do all that the lower ones may.
-func roleRank(role string) int {
-	switch role {
-	case api.RoleAdmin:
-		return 3
-	case api.RoleDeployer:
-		return 2
-	case api.RoleProposer:
-		return 1
-	}
-	return 0
-}
-
-// grant returns a token with the rights that some rules give; there must be one. A token has one role. It gets the
-// highest, and only the apps and teams of the rules with that role.
-func grant(rules []*LoginRule) (t Token) {
-	t.Role = slices.MaxFunc(rules, func(a, b *LoginRule) int {
-		return cmp.Compare(roleRank(a.Role), roleRank(b.Role))
-	}).Role
-	unlimited := false
-	for _, r := range rules {
-		if r.Role == t.Role {
-			unlimited = unlimited || len(r.Apps)+len(r.Teams) == 0
-			t.Rules = append(t.Rules, r.Name)
-			t.Apps, t.Lives = append(t.Apps, r.Apps...), append(t.Lives, r.Lives...)
-			t.Teams = append(t.Teams, r.Teams...)
+// grant returns a token with the rights that some rules give; there must be one. In an older format, a token has only
+// the highest role.
+func (v *View) grant(rules []*LoginRule) (t Token) {
+	var grants []Grant
+	for _, r := range slices.SortedStableFunc(slices.Values(rules), func(a, b *LoginRule) int {
+		return cmp.Compare(api.RoleRank(b.Role), api.RoleRank(a.Role))
+	}) {
+		if v.format < FormatCompany && len(grants) > 0 && r.Role != grants[0].Role {
+			break
 		}
+		t.Rules = append(t.Rules, r.Name)
+		grants = append(grants, Grant{api.Access{Role: r.Role, Apps: r.Apps, Teams: r.Teams}, r.Lives})
 	}
-	if unlimited {
-		t.Apps, t.Lives, t.Teams = nil, nil, nil
-	}
-	slices.Sort(t.Apps)
-	slices.Sort(t.Teams)
-	t.Apps, t.Teams = slices.Compact(t.Apps), slices.Compact(t.Teams)
+	t.SetGrants(grants)
 	return t
 }
 
@@ -219,20 +199,6 @@ func (t *Token) take(given Token) {
 	if !given.covers(t) {
 		t.Narrowed++
 	}
-	t.Role, t.Rules, t.Apps, t.Lives, t.Teams = given.Role, given.Rules, given.Apps, given.Lives, given.Teams
-}
-
-// covers reports whether a token surely has all rights of another one.
-func (t *Token) covers(old *Token) bool {
-	switch {
-	case roleRank(t.Role) < roleRank(old.Role):
-		return false
-	case len(t.Apps)+len(t.Teams) == 0:
-		return true
-	}
-	return len(old.Apps)+len(old.Teams) > 0 && containsAll(t.Apps, old.Apps) && containsAll(t.Teams, old.Teams)
-}
-
-func containsAll[T comparable](all, some []T) bool {
-	return !slices.ContainsFunc(some, func(one T) bool { return !slices.Contains(all, one) })
+	t.Rules = given.Rules
+	t.SetGrants(given.Grants())
 }

@@ -120,6 +120,12 @@ func (c *change) savePipeline(a api.App, p api.Pipeline) *api.Error {
 	return nil
 }
 
+// Gated reports whether an app has gates, or is frozen.
+func Gated(a *api.App, now time.Time) bool {
+	p := a.Pipeline
+	return p != nil && (p.From != "" || p.Approval || p.Freeze.Holds(now))
+}
+
 // checkUngated returns an error for an app with gates. Whoever could delete it could create it again without them.
 func (c *change) checkUngated(a *api.App) *api.Error {
 	p := a.Pipeline

@@ -154,9 +154,8 @@ func (v *View) stagingGates(p *Proposal, from *api.App, line *api.Pipeline, now 
 	if !verified {
 		return []api.Gate{{Name: api.GateReceipt, Text: fmt.Sprintf("%s has no verified receipt", from.Name)}}
 	}
-	if until := v.wellSince(from, since, now).Add(line.Wait); line.Wait > 0 {
-		gates = append(gates, api.Gate{Name: api.GateWait, Open: !now.Before(until), Text: fmt.Sprintf(
-			"the build must run in %s without a crash until %s UTC", from.Name, until.UTC().Format(time.DateTime))})
+	if line.Wait > 0 {
+		gates = append(gates, v.waitGate(from, v.wellSince(from, since, now), line.Wait, now))
 	}
 	if len(line.Tests) > 0 {
 		gates = append(gates, api.Gate{Name: api.GateTests, Open: p.Passed >= len(line.Tests),

@@ -107,6 +107,15 @@ func PreviewName(app api.AppName, pull int) api.AppName {
 	return api.AppName(name + end)
 }
 
+// PreviewedName returns the app whose preview would have a name; "" if it is no such name.
+func PreviewedName(name api.AppName) api.AppName {
+	i := strings.LastIndex(string(name), "-pr-")
+	if i < 0 || strings.Trim(string(name[i+len("-pr-"):]), "0123456789") != "" {
+		return ""
+	}
+	return name[:i]
+}
+
 // Preview returns the preview of a pull request, also while it is being deleted. Another app with its name is none.
 func (v *View) Preview(app api.AppName, pull int) (*api.App, bool) {
 	a, ok := v.App(PreviewName(app, pull))
@@ -125,6 +134,22 @@ func (v *View) previewed(a *api.App) *api.App {
 		return of
 	}
 	return nil
+}
+
+// PreviewGuardPath is where servers decide about the requests for previews behind the login.
+const PreviewGuardPath = "/previews/guard"
+
+// BehindLogin reports whether an app is a preview that only those may visit who can see it in the console.
+func (v *View) BehindLogin(app api.AppName) bool {
+	a, ok := v.App(app)
+	if !ok || a.Preview == nil {
+		return false
+	}
+	g, ok := v.GitConnection(a.Preview.App)
+	if !ok || g.Previews == nil { // it is about to go, and may have been behind it
+		return v.format >= FormatCompany && v.rack.Console != ""
+	}
+	return g.Previews.Visitors == api.VisitorsLogin
 }
 
 // unmasked reports whether an app is a preview that may have data of production.
@@ -162,6 +187,9 @@ func (cmd SetPreviews) changeGit(c *change) *api.Error {
 		event = "previews.disabled"
 	}
 	c.saveConnection(g)
+	for _, p := range c.Pulls(g.App) { // their routes may get a guard
+		c.changes.MarkApp(PreviewName(g.App, p.Number))
+	}
 	c.event(event, g.App, string(g.App), "")
 	return nil
 }
@@ -204,7 +232,7 @@ func (cmd ApprovePull) changeGit(c *change) *api.Error {
 			old.Commit, cmd.Commit)
 	}
 	p := *old
-	p.Approved = cmd.Commit
+	p.Approved, p.Unheeded = cmd.Commit, false
 	c.savePull(p)
 	c.event("preview.approved", p.App, p.Commit, fmt.Sprintf("pull request %d, by %s", p.Number, cmd.By))
 	return nil

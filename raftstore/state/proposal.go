@@ -450,7 +450,7 @@ func (c *change) checkGates(a *api.App, r *api.Release) *api.Error {
 
 // noteProposal remembers for the channels that a proposal waits for a person, or has failed.
 func (c *change) noteProposal(p *Proposal) {
-	for _, old := range slices.Concat(slices.Collect(c.ChannelsOf("")), slices.Collect(c.ChannelsOf(p.App))) {
+	for _, old := range c.channelsFor(p.App) {
 		pages := old.Kind == api.ChannelPagerDuty || old.Kind == api.ChannelHeartbeat
 		if r := *old; !pages && !slices.Contains(r.Proposals, p.Key()) {
 			if r.Proposals = append(slices.Clip(r.Proposals), p.Key()); len(r.Proposals) > OutboxMax {

@@ -32,6 +32,8 @@ type Rack struct {
 	DomainSet bool `json:",omitzero" since:"13"`
 	// Catalogues is nil until an admin changes them.
 	Catalogues *[]api.Catalogue `json:",omitempty" since:"13"`
+	// Settings is nil until PutSettings.
+	Settings *api.RackSettings `json:",omitempty" since:"13"`
 }
 
 // ConfigureRack stores the rack's own settings.
@@ -51,7 +53,7 @@ func (c *change) configureRack(cmd ConfigureRack) *api.Error {
 	}
 	cmd.Rack.Console, cmd.Rack.FormerConsole = c.rack.Console, c.rack.FormerConsole // only PublishConsole changes it
 	cmd.Rack.Closed, cmd.Rack.Catalogues = c.rack.Closed, c.rack.Catalogues
-	cmd.Rack.Encryption = c.rack.Encryption
+	cmd.Rack.Encryption, cmd.Rack.Settings = c.rack.Encryption, c.rack.Settings
 	cmd.Rack.Former, cmd.Rack.DomainSet = c.rack.Former, c.rack.DomainSet
 	if c.rack.DomainSet {
 		cmd.Rack.Domain = c.rack.Domain

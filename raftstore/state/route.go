@@ -67,7 +67,7 @@ func (v *View) RoutesVersion() uint64 { return v.routesVersion }
 
 // RouteTable joins the routes of all apps.
 func (v *View) RouteTable() api.RouteTable {
-	t := api.RouteTable{Version: v.routesVersion}
+	t := api.RouteTable{Version: v.routesVersion, Settings: v.Settings().RouterSettings}
 	for r := range v.routes.Values("") {
 		t.Routes = append(t.Routes, r.Routes...)
 	}

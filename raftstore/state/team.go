@@ -183,6 +183,9 @@ func (cmd RemoveTeam) changeTeam(c *change) *api.Error {
 	for _, t := range slices.Collect(c.Tokens()) {
 		c.leaveTeam(t, cmd.Team)
 	}
+	for _, channel := range slices.Collect(c.ChannelsBeside(api.ChannelKey{Team: cmd.Team})) {
+		c.eraseChannel(channel.ChannelKey)
+	}
 	drop(c, &c.teams, string(cmd.Team))
 	c.event("team.removed", "", string(cmd.Team), "")
 	return nil
@@ -199,13 +202,10 @@ func (c *change) forgetTeam(team api.TeamName) {
 		}
 		return lives, changed
 	}
-	for _, stored := range slices.Collect(c.Tokens()) {
-		if lives, changed := without(stored.Lives); changed {
-			t := *stored
-			t.Lives = lives
-			c.saveToken(t)
-		}
-	}
+	c.changeGrants(func(_ *Token, g *Grant) (changed bool) {
+		g.Lives, changed = without(g.Lives)
+		return changed
+	})
 	for _, stored := range slices.Collect(c.LoginRules()) {
 		if lives, changed := without(stored.Lives); changed {
 			r := *stored
@@ -215,20 +215,32 @@ func (c *change) forgetTeam(team api.TeamName) {
 	}
 }
 
-// leaveTeam takes a team from a token. One that is then for nothing is deleted, because it would be for all apps.
+// leaveTeam takes a team from a token. A role that is then for nothing goes, because it would be for all apps, and so
+// does a token without a role.
 func (c *change) leaveTeam(stored *Token, team api.TeamName) {
-	if !slices.Contains(stored.Teams, team) {
+	var left []Grant
+	member := false
+	for _, g := range stored.Grants() {
+		if slices.Contains(g.Teams, team) {
+			member = true
+			g.Teams = slices.DeleteFunc(slices.Clone(g.Teams), func(one api.TeamName) bool { return one == team })
+			if !g.Limited() {
+				continue
+			}
+		}
+		left = append(left, g)
+	}
+	if !member {
 		return
 	}
-	t := *stored
-	t.Teams = slices.DeleteFunc(slices.Clone(t.Teams), func(one api.TeamName) bool { return one == team })
-	if t.Limited() {
+	if t := *stored; len(left) > 0 {
+		t.SetGrants(left)
 		c.saveToken(t)
 		c.event("token.changed", "", t.Name, tokenSummary(&t))
 		return
 	}
 	c.eraseToken(stored)
-	c.event("token.deleted", "", t.Name, tokenSummary(stored))
+	c.event("token.deleted", "", stored.Name, tokenSummary(stored))
 }
 
 func (cmd MoveApp) changeTeam(c *change) *api.Error {
@@ -280,7 +292,7 @@ func (c *change) admit(a *api.App) *api.Error {
 			}
 		}
 	}
-	return c.checkRoom(t, "app "+string(a.Name), c.ReservedBy(a))
+	return c.checkRoom(t, a.Name, "app "+string(a.Name), c.ReservedBy(a))
 }
 
 // noteTeam lets the tokens that were made for an app remember its team, when the app is deleted. So what they create
@@ -290,14 +302,14 @@ func (c *change) noteTeam(a *api.App) {
 		return
 	}
 	c.noteTeamInRules(a)
-	for _, stored := range slices.Collect(c.Tokens()) {
-		if i := slices.IndexFunc(stored.Lives, func(l appLife) bool { return l.Is(a) }); i >= 0 {
-			t := *stored
-			t.Lives = slices.Clone(t.Lives)
-			t.Lives[i].Team = a.Team
-			c.saveToken(t)
+	c.changeGrants(func(_ *Token, g *Grant) bool {
+		i := slices.IndexFunc(g.Lives, func(l appLife) bool { return l.Is(a) })
+		if i >= 0 {
+			g.Lives = slices.Clone(g.Lives)
+			g.Lives[i].Team = a.Team
 		}
-	}
+		return i >= 0
+	})
 }
 
 // FormerTeam returns the team that the token's last app of a name had when it was deleted; "" for none.

@@ -66,6 +66,54 @@ func (v *View) RoomOf(t *api.Team) Room {
 	return r
 }
 
+// roomOfApp is RoomOf for the services and one-offs of an app. Unless that is a preview, the previews do not count:
+// they give way, see InTheWay.
+func (v *View) roomOfApp(t *api.Team, app api.AppName) Room {
+	r := v.RoomOf(t)
+	if a, ok := v.App(app); !ok || isPreview(a) || len(r.limits) == 0 {
+		return r
+	}
+	for _, p := range v.yielding(t.Name) {
+		reserved := v.ReservedBy(p)
+		r.used.Amount, r.used.GPUs = r.used.Sub(reserved.Amount), r.used.GPUs-reserved.GPUs
+	}
+	return r
+}
+
+// yielding returns the previews of a team that can give way, the one that expires first at the beginning.
+func (v *View) yielding(team api.TeamName) (all []*api.App) {
+	for a := range v.AppsOf(team) {
+		if v.format >= FormatCompany && isPreview(a) && !a.Deleting && !a.Locked && !a.Expires.IsZero() {
+			all = append(all, a)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *api.App) int { return a.Expires.Compare(b.Expires) })
+	return all
+}
+
+// InTheWay returns the previews that must go, so that the services of a team fit its quota. One-offs end by themselves,
+// so no preview goes for them.
+func (v *View) InTheWay(t *api.Team) (all []*api.App) {
+	previews, limits := v.yielding(t.Name), limitsOf(&t.Quota)
+	if len(previews) == 0 || len(limits) == 0 {
+		return nil
+	}
+	steady := func(a *api.App) api.Reserved { return v.reservedByServices(a, v.servicesIn(v.TargetRelease(a)), nil) }
+	var used api.Reserved
+	for a := range v.AppsOf(t.Name) {
+		if !a.Deleting {
+			used = plus(used, steady(a))
+		}
+	}
+	for _, a := range previews {
+		own := steady(a)
+		if slices.ContainsFunc(limits, func(l limit) bool { return l.of(used) > l.most && l.of(own) > 0 }) {
+			all, used = append(all, a), less(used, own)
+		}
+	}
+	return all
+}
+
 // Fits returns how often something fits; math.MaxInt if nothing limits it.
 func (r Room) Fits(each api.Reserved) int {
 	n := int64(math.MaxInt)
@@ -106,12 +154,12 @@ func (r Room) Over() (all []string) {
 	return all
 }
 
-// checkRoom returns an error about what, if a team has no room for more.
-func (v *View) checkRoom(t *api.Team, what string, more api.Reserved) *api.Error {
+// checkRoom returns an error about what, if a team has no room for more of an app.
+func (v *View) checkRoom(t *api.Team, app api.AppName, what string, more api.Reserved) *api.Error {
 	if !slices.ContainsFunc(limitsOf(&t.Quota), func(l limit) bool { return l.of(more) > 0 }) {
 		return nil
 	}
-	if why := v.RoomOf(t).Lacks(more); why != "" {
+	if why := v.roomOfApp(t, app).Lacks(more); why != "" {
 		return api.Errorf(api.CodeExhausted,
 			"%s does not fit: %s; reserve less, or ask an admin for more, see: slipway teams info %s", what, why, t.Name)
 	}
@@ -130,7 +178,7 @@ func (v *View) CheckQuota(r *api.Release) *api.Error {
 		return err
 	}
 	now := v.reservedByServices(a, v.servicesIn(v.TargetRelease(a)), nil)
-	return v.checkRoom(t, "app "+string(a.Name), less(v.reservedByServices(a, r.Services, nil), now))
+	return v.checkRoom(t, a.Name, "app "+string(a.Name), less(v.reservedByServices(a, r.Services, nil), now))
 }
 
 // CheckRollback is CheckQuota for a release that repeats an earlier one. If that one has been active, it needs no room:
@@ -157,7 +205,7 @@ func (v *View) CheckScale(app api.AppName, changed ...api.Service) *api.Error {
 	if t == nil {
 		return nil
 	}
-	return v.checkRoom(t, "this scale of app "+string(app), v.growth(app, changed))
+	return v.checkRoom(t, app, "this scale of app "+string(app), v.growth(app, changed))
 }
 
 // growth returns how much more an app would reserve with other records of services.
@@ -169,7 +217,10 @@ func (v *View) growth(app api.AppName, changed []api.Service) api.Reserved {
 
 // capCopies lowers the count that autoscaling asks for to the most that fits, and notes why.
 func (v *View) capCopies(s *api.Service) {
-	room, asked := v.Room(s.Key.App), s.Auto.Count
+	room, asked := Room{}, s.Auto.Count
+	if t := v.TeamOf(s.Key.App); t != nil {
+		room = v.roomOfApp(t, s.Key.App)
+	}
 	lacks := func(count int) string {
 		try := *s
 		try.Auto = &api.AutoCount{Count: count}
@@ -206,7 +257,7 @@ func (v *View) checkProcess(p *api.Process) *api.Error {
 			return err
 		}
 	}
-	return v.checkRoom(t, "a process of "+p.Key().String(), v.ReservedByProcess(p))
+	return v.checkRoom(t, p.App, "a process of "+p.Key().String(), v.ReservedByProcess(p))
 }
 
 // runLacks says why the processes of a run of a timer do not fit together; "" if they do.
@@ -218,7 +269,7 @@ func (v *View) runLacks(app api.AppName, all []api.Process) string {
 	for i := range all {
 		sum = plus(sum, v.ReservedByProcess(&all[i]))
 	}
-	return v.Room(app).Lacks(sum)
+	return v.roomOfApp(v.TeamOf(app), app).Lacks(sum)
 }
 
 // BuildLacks says why a build cannot get a node now, if planned others of its team get one too; "" if it can. A team

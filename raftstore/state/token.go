@@ -32,6 +32,10 @@ type Token struct {
 	Narrowed int `json:",omitempty" since:"12"`
 	// Invited is set while nobody knows its secret. Until that time, a link gives it one: see OpenPass.
 	Invited time.Time `json:",omitzero" since:"13"`
+	// Also are its lower roles. Role, Apps, Teams and Lives are those of the highest. See As.
+	Also []Grant `json:",omitempty" since:"13"`
+	// Creator has seen its secret; "" if that is not known, or only its holder has.
+	Creator string `json:",omitempty" since:"13"`
 }
 
 // Limited reports whether the token is for some apps or teams only. Apps alone does not tell.
@@ -100,9 +104,11 @@ func (c *change) putToken(t Token) *api.Error {
 	if t.ID == "" || t.Name == "" || len(t.Hash) == 0 {
 		return api.Errorf(api.CodeInvalid, "a token needs an ID, a name and a secret")
 	}
-	for _, team := range t.Teams {
-		if _, err := c.team(team); err != nil {
-			return err
+	for _, g := range t.Grants() {
+		for _, team := range g.Teams {
+			if _, err := c.team(team); err != nil {
+				return err
+			}
 		}
 	}
 	old, known := c.Token(t.ID)
@@ -177,6 +183,9 @@ func tokenSummary(t *Token) string {
 	}
 	if len(t.Teams) > 0 {
 		text += ", teams " + joined(t.Teams, ", ")
+	}
+	for _, g := range t.Also {
+		text += ", also " + g.String()
 	}
 	if !t.Invited.IsZero() {
 		text += ", invited"

@@ -14,10 +14,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/server/calls"
 )
 
 // Unary returns the interceptor for unary calls.
@@ -28,7 +30,7 @@ func (g *Guard) Unary() grpc.UnaryServerInterceptor {
 		if err != nil {
 			return nil, err
 		}
-		if err := check(who, r, request); err != nil {
+		if who, err = check(who, r, request.(proto.Message)); err != nil {
 			return nil, pb.Error(err)
 		}
 		return next(WithIdentity(ctx, who), request)
@@ -72,8 +74,8 @@ func (g *Guard) watch(ctx context.Context, cancel context.CancelCauseFunc, s *ch
 			return
 		case <-tick.C:
 			who, err := g.stillAllowed(ctx, s.rule)
-			if app := s.app.Load(); err == nil && app != nil {
-				err = who.checkStill(*app)
+			if first := s.first.Load(); err == nil && first != nil {
+				err = who.For(first.right).checkStill(first.app)
 			}
 			if err != nil {
 				cancel(api.Errorf(api.CodeDenied, "%s", status.Convert(err).Message()))
@@ -85,27 +87,27 @@ func (g *Guard) watch(ctx context.Context, cancel context.CancelCauseFunc, s *ch
 
 // admit authenticates the caller, finds the rule of the method, and checks everything that does not depend on the
 // request.
-func (g *Guard) admit(ctx context.Context, table map[string]rule, method string) (Identity, rule, error) {
+func (g *Guard) admit(ctx context.Context, table map[string]calls.Rule, method string) (Identity, calls.Rule, error) {
 	r, known := table[method]
 	if !known {
-		return Identity{}, rule{}, status.Errorf(codes.Unimplemented, "method %s does not exist", method)
+		return Identity{}, calls.Rule{}, status.Errorf(codes.Unimplemented, "method %s does not exist", method)
 	}
 	who, err := g.caller(ctx, r)
 	if err != nil {
-		return Identity{}, rule{}, err
+		return Identity{}, calls.Rule{}, err
 	}
 	if _, err := pb.Reason(ctx); err != nil {
-		return Identity{}, rule{}, pb.Error(err)
+		return Identity{}, calls.Rule{}, pb.Error(err)
 	}
 	return who, r, nil
 }
 
 // caller authenticates the caller, and checks that the rule allows the call.
-func (g *Guard) caller(ctx context.Context, r rule) (who Identity, err error) {
+func (g *Guard) caller(ctx context.Context, r calls.Rule) (who Identity, err error) {
 	switch {
-	case r.right == RightAnyone:
+	case r.Right == calls.Anyone:
 		return Identity{}, nil
-	case r.right.needsCertificate():
+	case needsCertificate(r.Right):
 		who, err = g.machine(ctx)
 	default:
 		var secret string
@@ -120,10 +122,10 @@ func (g *Guard) caller(ctx context.Context, r rule) (who Identity, err error) {
 	if err != nil {
 		return Identity{}, status.Error(codes.Unauthenticated, err.Error())
 	}
-	if !who.Can(r.right) {
-		return Identity{}, pb.Error(denied(who, r.right))
+	if !who.Can(r.Right) {
+		return Identity{}, pb.Error(denied(who, r.Right))
 	}
-	return who, pb.Error(checkLogin(who, r))
+	return who.For(r.Right), pb.Error(checkLogin(who, r))
 }
 
 // machine returns the machine that the certificate of the connection names.
@@ -160,52 +162,51 @@ func bearer(ctx context.Context) (string, error) {
 	return "", status.Error(codes.Unauthenticated, "the call carries no token; run: slipway login")
 }
 
-// check checks what depends on the request: its app, and additional rights that it needs.
-func check(who Identity, r rule, request any) error {
-	if r.extraRight != nil {
-		if more := r.extraRight(request); !who.Can(more) {
-			return denied(who, more)
+// rightFor returns the right that a request needs.
+func rightFor(r calls.Rule, request proto.Message) calls.Right {
+	if r.More != nil {
+		return r.More(request)
+	}
+	return r.Right
+}
+
+// check checks what depends on the request: its app, and the right that it needs. It returns the caller for that right.
+func check(who Identity, r calls.Rule, request proto.Message) (Identity, error) {
+	if right := rightFor(r, request); right != r.Right {
+		if who = who.For(right); !who.Can(right) {
+			return who, denied(who, right)
 		}
 	}
-	app, about := appOf(request)
-	if r.deletedApp {
+	app, about := calls.AppOf(request)
+	if r.DeletedApp {
 		name, _, _ := strings.Cut(string(app), ".")
 		app = api.AppName(name)
 	}
-	switch {
-	case !about || !who.Limited():
-		return nil
-	case app == "" && r.allApps:
-		return nil
+	if !about || !who.Limited() || app == "" && r.AllApps {
+		return who, nil
 	}
-	if free, err := who.checkFree(app, r.createsApp); free {
-		return err
+	if free, err := who.checkFree(app, r.CreatesApp); free {
+		return who, err
 	}
-	return who.CheckAccess(app)
+	return who, who.CheckAccess(app)
 }
 
-// appOf returns the app that a request is about, or false if requests of this type have none.
-func appOf(request any) (api.AppName, bool) {
-	if f, ok := request.(*pb.Frame); ok {
-		return api.AppName(f.GetOpen().GetApp()), true
-	}
-	if r, ok := request.(interface{ GetApp() string }); ok {
-		return api.AppName(r.GetApp()), true
-	}
-	return "", false
-}
-
-func denied(who Identity, r Right) error {
+func denied(who Identity, r calls.Right) error {
 	needed := "one that may"
-	for _, role := range []string{RoleViewer, RoleProposer, RoleDeployer, RoleAdmin} {
-		if (Identity{Role: role}).Can(r) {
-			needed = "one with the role " + role
-			break
-		}
+	if r == calls.Govern {
+		needed = "one with the role admin or team-admin"
+	} else if r.Role() != "" {
+		needed = "one with the role " + r.Role()
 	}
 	return api.Errorf(api.CodeDenied,
 		"token %q has the role %s, which may not %s; ask an admin for %s, and run: slipway login",
 		who.Name, who.Role, r, needed)
+}
+
+// asked is what the first message of a stream is about.
+type asked struct {
+	app   api.AppName
+	right calls.Right
 }
 
 // checkedStream checks the first message that it receives. Only one goroutine may call RecvMsg, as with every stream.
@@ -213,9 +214,9 @@ type checkedStream struct {
 	grpc.ServerStream
 	ctx     context.Context //nolint:containedctx // grpc.ServerStream hands its context out.
 	who     Identity
-	rule    rule
+	rule    calls.Rule
 	checked bool
-	app     atomic.Pointer[api.AppName] // that the first message names
+	first   atomic.Pointer[asked]
 }
 
 // Context returns the context with the caller in it.
@@ -229,15 +230,16 @@ func (s *checkedStream) RecvMsg(m any) error {
 	if s.checked {
 		return nil
 	}
-	if s.rule.right.needsCertificate() { // the frames of a tunnel also name an app
+	if needsCertificate(s.rule.Right) { // the frames of a tunnel also name an app
 		s.checked = true
 		return nil
 	}
-	if err := check(s.who, s.rule, m); err != nil {
+	request := m.(proto.Message)
+	if _, err := check(s.who, s.rule, request); err != nil {
 		return pb.Error(err)
 	}
-	if app, about := appOf(m); about {
-		s.app.Store(&app)
+	if app, about := calls.AppOf(request); about {
+		s.first.Store(&asked{app, rightFor(s.rule, request)})
 	}
 	s.checked = true
 	return nil

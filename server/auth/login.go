@@ -6,34 +6,12 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/calls"
 )
 
-// loginRules returns the rules for logins through a provider, and for those of CI jobs.
-func loginRules() map[string]rule {
-	admin, static, anyone := rule{right: RightAdmin}, rule{right: RightAdmin, static: true}, rule{right: RightAnyone}
-	return map[string]rule{
-		control + "GetLogins":           admin,
-		control + "PutLoginProvider":    static,
-		control + "RemoveLoginProvider": static,
-		control + "PutLoginRule":        static,
-		control + "RemoveLoginRule":     admin,
-		control + "RemovePerson":        admin,
-		control + "AdmitPerson":         static,
-
-		// The provider or the host of the job says who calls these.
-		control + "GetLoginProvider": anyone,
-		control + "BeginLogin":       anyone,
-		control + "FinishLogin":      anyone,
-		control + "BeginDeviceLogin": anyone,
-		control + "GetDeviceLogin":   anyone,
-		control + "DenyDeviceLogin":  anyone,
-		control + "LogInJob":         anyone,
-	}
-}
-
 // checkLogin returns an error if a method needs a static token, and the caller has only logged in.
-func checkLogin(who Identity, r rule) error {
-	if r.static && (who.Person != nil || who.Job != nil) {
+func checkLogin(who Identity, r calls.Rule) error {
+	if r.Static && (who.Person != nil || who.Job != nil) {
 		return api.Errorf(api.CodeDenied, "%s has a login that ends, and this gives access that would outlast it; "+
 			"use a static admin token, such as the one that root on a server gets with: slipwayd admin-token", who.Name)
 	}
@@ -41,9 +19,9 @@ func checkLogin(who Identity, r rule) error {
 }
 
 // stillAllowed authenticates the caller of a stream again. It is an error to have lost rights since the stream began.
-func (g *Guard) stillAllowed(ctx context.Context, r rule) (Identity, error) {
+func (g *Guard) stillAllowed(ctx context.Context, r calls.Rule) (Identity, error) {
 	now, err := g.caller(ctx, r)
-	if before, _ := Caller(ctx); err == nil && now.narrowed != before.narrowed {
+	if before, _ := Caller(ctx); err == nil && now.token != nil && now.token.Narrowed != before.token.Narrowed {
 		err = api.Errorf(api.CodeDenied, "%s has lost rights since this began; try again with those that remain", now.Name)
 	}
 	return now, err

@@ -18,7 +18,7 @@ func TestWhatNeedsAStaticToken(t *testing.T) {
 		}
 	}
 	slices.Sort(refused)
-	const want = "AdmitPerson Backup CreateToken Invite PutLoginProvider PutLoginRule RemoveLoginProvider RotateJoinToken SetRecoveryKey"
+	const want = "AdmitPerson ApplyRack Backup CreateToken Invite PutLoginProvider PutLoginRule RemoveLoginProvider RotateJoinToken SetRecoveryKey"
 	if got := strings.Join(refused, " "); got != want {
 		t.Errorf("a login may not call %s, want %s", got, want)
 	}

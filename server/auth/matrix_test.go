@@ -26,7 +26,11 @@ import (
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/calls"
 )
+
+// control begins the path of each call of the control API.
+const control = "/slipway.v1.Control/"
 
 // method is one method of the .proto files.
 type method struct {
@@ -218,7 +222,12 @@ func descriptions(all []method) []*grpc.ServiceDesc {
 		if m.stream {
 			s.Streams = append(s.Streams, grpc.StreamDesc{
 				StreamName: words[2], ServerStreams: true, ClientStreams: true,
-				Handler: func(_ any, stream grpc.ServerStream) error { return stream.RecvMsg(m.in.New().Interface()) },
+				Handler: func(_ any, stream grpc.ServerStream) error {
+					if err := stream.RecvMsg(m.in.New().Interface()); err != nil {
+						return err
+					}
+					return stream.SendMsg(&pb.Empty{})
+				},
 			})
 			continue
 		}
@@ -273,8 +282,8 @@ func TestEveryMethodHasARight(t *testing.T) {
 	var all []string
 	for _, m := range methods(t) {
 		all = append(all, m.path)
-		if r, ok := table[m.path]; !ok || r.right == rightNone {
-			t.Errorf("method %s has no right; give it one in right.go", m.path)
+		if r, ok := table[m.path]; !ok || r.Right == 0 {
+			t.Errorf("method %s has no right; give it one in server/calls/table.go", m.path)
 		}
 	}
 	for path := range table {
@@ -356,7 +365,8 @@ func TestScope(t *testing.T) {
 			continue
 		}
 		right := rules()[m.path]
-		if code := f.call(t, "scoped", m, m.request("hello")); code != codes.OK && right.right != RightAdmin {
+		if code := f.call(t, "scoped", m, m.request("hello")); code != codes.OK && right.Right != calls.Admin &&
+			right.Right != calls.Govern {
 			t.Errorf("%s of its own app: %s", m.path, code)
 		}
 		for _, other := range []string{"hello2", "hell", "Hello", "hello ", "hello/", "../hello", "other"} {
@@ -365,7 +375,7 @@ func TestScope(t *testing.T) {
 			}
 		}
 		want := codes.PermissionDenied
-		if right.allApps {
+		if right.AllApps && (right.More == nil || right.More(m.request("")) != calls.Admin) {
 			want = codes.OK // the answer is narrowed to the apps of the token
 		}
 		if code := f.call(t, "scoped", m, m.request("")); code != want {

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/calls"
 )
 
 // TestAPassHasTheRightsOfItsToken, for as long as both are valid. A link can only be exchanged.
@@ -33,8 +34,8 @@ func TestAPassHasTheRightsOfItsToken(t *testing.T) {
 	is := func(secret string, reads, signsIn bool) {
 		t.Helper()
 		who, err := g.Identify(secret)
-		if reads != (err == nil && who.Can(RightRead) && who.Can(RightDeploy) && !who.Can(RightAdmin)) ||
-			signsIn != (err == nil && who.Can(RightSignIn)) {
+		if reads != (err == nil && who.Can(calls.Read) && who.Can(calls.Deploy) && !who.Can(calls.Admin)) ||
+			signsIn != (err == nil && who.Can(calls.SignIn)) {
 			t.Errorf("%s is %s (%v)", secret, who, err)
 		}
 		if err == nil && (who.Name != "bob" || !who.CanAccess("shop") || who.CanAccess("blog")) {

@@ -15,7 +15,7 @@ func (i Identity) checkFree(app api.AppName, creates bool) (free bool, err error
 	}
 	v := i.store.View()
 	t, known := v.Token(i.Token)
-	if _, exists := v.App(app); exists || !known || v.ReachesName(t, app) {
+	if _, exists := v.App(app); exists || !known || v.ReachesName(t.As(i.least), app) {
 		return false, nil
 	}
 	if creates {
@@ -23,7 +23,7 @@ func (i Identity) checkFree(app api.AppName, creates bool) (free bool, err error
 	}
 	var own []string
 	for a := range v.Apps() {
-		if v.Reaches(t, a) {
+		if v.RoleIn(t, a) != "" {
 			own = append(own, string(a.Name))
 		}
 	}

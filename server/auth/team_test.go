@@ -18,10 +18,10 @@ func TestScopeOfTeams(t *testing.T) {
 		own := f.call(t, "deployer", m, m.request("hello"))
 		want := map[string]codes.Code{"hello": own, "theirs": codes.PermissionDenied, "nobodys": codes.PermissionDenied,
 			"free": codes.NotFound, "": codes.PermissionDenied}
-		if r.createsApp || own != codes.OK {
+		if r.CreatesApp || own != codes.OK {
 			want["free"] = own
 		}
-		if r.allApps {
+		if r.AllApps {
 			want[""] = f.call(t, "deployer", m, m.request("")) // the answer is narrowed to its apps
 		}
 		for app, code := range want {

@@ -16,6 +16,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/raftstore/state"
+	"slipway/server/calls"
 )
 
 // The roles of a token.
@@ -71,7 +72,9 @@ type Identity struct {
 	Person *api.Person
 	Job    *api.Job
 
-	narrowed int // of the token
+	// token is as it was when the call began, and least the role that Apps and Teams are for.
+	token *state.Token
+	least string
 
 	store Store // says which apps the names in Apps mean; nil if no Guard has made the identity
 }
@@ -84,14 +87,18 @@ func (i Identity) CanAccess(app api.AppName) bool {
 	}
 	v := i.store.View()
 	t, ok := v.Token(i.Token)
-	return ok && v.ReachesName(t, app)
+	return ok && v.ReachesName(t.As(i.least), app)
 }
 
 // CheckAccess is CanAccess with an error that says why not.
 func (i Identity) CheckAccess(app api.AppName) error {
-	switch {
-	case i.CanAccess(app):
+	if i.CanAccess(app) {
 		return nil
+	}
+	switch role := i.roleIn(app); {
+	case role != "":
+		return api.Errorf(api.CodeDenied, "token %q has the role %s for app %s, and this needs the role %s; ask an admin",
+			i.Name, role, app, i.least)
 	case slices.Contains(i.Apps, app):
 		return api.Errorf(api.CodeDenied,
 			"token %q does not reach app %q: it is for a deleted app of this name; ask an admin for a new one, and run: "+
@@ -101,27 +108,18 @@ func (i Identity) CheckAccess(app api.AppName) error {
 		"token %q does not reach app %q; ask an admin for one that does, and run: slipway login", i.Name, app)
 }
 
-// Can reports whether the identity's role includes the right.
-func (i Identity) Can(r Right) bool {
-	if r == RightSignIn {
-		return i.Role == RoleLink || api.UserRole(i.Role)
+// roleIn returns the role of the identity for an app; "" for none.
+func (i Identity) roleIn(app api.AppName) string {
+	if i.token == nil {
+		return ""
 	}
-	if r == RightPropose {
-		return i.Role == RoleProposer || i.Can(RightDeploy)
+	v := i.store.View()
+	if t, ok := v.Token(i.Token); ok {
+		if a, ok := v.App(app); ok {
+			return v.RoleIn(t, a)
+		}
 	}
-	switch i.Role {
-	case RoleAdmin:
-		return r == RightRead || r == RightDeploy || r == RightAdmin
-	case RoleDeployer:
-		return r == RightRead || r == RightDeploy
-	case RoleViewer, RoleProposer:
-		return r == RightRead
-	case RoleNode:
-		return r == RightNode || r == RightMachine
-	case RoleServer:
-		return r == RightServer || r == RightMachine
-	}
-	return false
+	return ""
 }
 
 // Store returns the current state; raftstore.Store is one.
@@ -179,7 +177,7 @@ func (g *Guard) owner(t *state.Token) (Identity, error) {
 		return Identity{}, expired(t)
 	}
 	who := Identity{Token: t.ID, Name: t.Name, Role: t.Role, Apps: t.Apps, Teams: t.Teams, store: g.store}
-	who.Person, who.Job, who.narrowed = t.Person, t.Job, t.Narrowed
+	who.Person, who.Job, who.token, who.least = t.Person, t.Job, t, t.Role
 	return who, nil
 }
 
@@ -237,7 +235,7 @@ func Actor(ctx context.Context) string {
 	return i.Name
 }
 
-// Visible reports whether the caller may know about the app.
+// Visible reports whether the caller has the right of the call for the app.
 func Visible(ctx context.Context, app api.AppName) bool {
 	i, ok := Caller(ctx)
 	return ok && i.CanAccess(app)
@@ -249,16 +247,22 @@ func Pass(ctx context.Context) (token, pass string, link bool) {
 	return i.Token, i.Pass, i.Role == RoleLink
 }
 
-// CanExec reports whether the caller may run commands in processes.
-func CanExec(ctx context.Context) bool {
+// CanExec reports whether the caller may run commands in the processes of an app.
+func CanExec(ctx context.Context, app api.AppName) bool {
 	i, ok := Caller(ctx)
-	return ok && i.Can(RightDeploy)
+	return ok && i.Can(calls.Deploy) && i.For(calls.Deploy).CanAccess(app)
+}
+
+// Needs returns the role that the call needs.
+func Needs(ctx context.Context) string {
+	i, _ := Caller(ctx)
+	return i.least
 }
 
 // AuthorizeNode returns an error if the caller may not act for node; "" stands for any node.
 func AuthorizeNode(ctx context.Context, node api.NodeID) error {
 	i, ok := Caller(ctx)
-	if !ok || !i.Can(RightNode) {
+	if !ok || !i.Can(calls.Node) {
 		return api.Errorf(api.CodeDenied, "the certificate of a node is needed to speak for one")
 	}
 	if node != "" && i.Name != "node/"+string(node) {

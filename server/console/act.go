@@ -31,11 +31,11 @@ const (
 
 // may returns an error unless the caller has at least a role.
 func (l *call) may(role string) error {
-	if l.admin() || role == api.RoleDeployer && l.deploys() {
+	if l.has(role) {
 		return nil
 	}
 	return api.Errorf(api.CodeDenied, "this needs the role %s, and your token %s has the role %s; ask an admin", role,
-		l.who.Name, l.who.Role)
+		l.who.Name, cmp.Or(l.role, l.who.Role))
 }
 
 // ask shows the form of an action.

@@ -42,6 +42,11 @@ func (l *call) aboutField() (field, error) {
 
 func askAddChannel(l *call) (*form, error) {
 	about, err := l.aboutField()
+	teams, _ := l.rack.Teams(l) // apps will do
+	for _, t := range teams {
+		about.Options = append(about.Options, option{api.ChannelKey{Team: t.Name}.Owner(), "All apps of team " +
+			string(t.Name)})
+	}
 	return &form{
 		Title: "Add a channel", Label: "Add", Back: Path + "alerts", Tab: "alerts",
 		Says: "It gets one message when a trouble has lasted a minute, and one when it is over. A channel with the same name is replaced.",
@@ -72,6 +77,9 @@ func askAddChannel(l *call) (*form, error) {
 }
 
 func (l *call) channelKey() api.ChannelKey {
+	if team, ok := strings.CutPrefix(l.field("app"), "team:"); ok {
+		return api.ChannelKey{Team: api.TeamName(team), Name: l.field("name")}
+	}
 	return api.ChannelKey{App: api.AppName(l.field("app")), Name: l.field("name")}
 }
 
@@ -80,7 +88,7 @@ func (l *call) channelForm(verb string) (*form, *api.Channel, error) {
 	k := l.channelKey()
 	all, err1 := l.rack.Channels(l, k.App)
 	c, err2 := find(all.Channels, "channel", k.Name, func(c *api.Channel) string {
-		return map[bool]string{true: c.Name, false: "/"}[c.App == k.App] // no channel has that name
+		return map[bool]string{true: c.Name, false: "/"}[c.Owner() == k.Owner()] // no channel has that name
 	})
 	if err := firstError(err1, err2); err != nil {
 		return nil, nil, err

@@ -127,6 +127,7 @@ type call struct {
 	waited time.Duration // for slow answers, which costs no processor
 	upload *upload       // of a form with files
 	manual fs.FS
+	role   string // of the caller: for the app in the path, or else the highest
 }
 
 // seen has what several parts of one version of a page need.
@@ -146,6 +147,11 @@ func (c *Console) begin(r *http.Request) (*call, error) {
 		conn: &callerConn{conn: c.cfg.Conn, secret: cookie.Value}}
 	l.rack = client.New(l.conn)
 	l.who, err = l.rack.Caller(l)
+	l.role = l.who.Role
+	if err == nil && len(l.who.Also) > 0 && l.app() != "" {
+		app, _ := l.rack.App(l, l.app()) // the page says why there is none
+		l.role = app.Role
+	}
 	return l, err
 }
 
@@ -157,8 +163,11 @@ func (l *call) query(name string) string {
 	return strings.TrimSpace(l.r.URL.Query().Get(name))
 }
 
-// deploys reports whether the caller may change apps.
-func (l *call) deploys() bool { return l.who.Role == api.RoleDeployer || l.who.Role == api.RoleAdmin }
+// has reports whether the caller has at least a role.
+func (l *call) has(role string) bool { return api.RoleRank(l.role) >= api.RoleRank(role) }
+
+// deploys reports whether the caller may change the app in the path, or without one any app.
+func (l *call) deploys() bool { return l.has(api.RoleDeployer) }
 
 // admin reports whether the caller may change the rack.
 func (l *call) admin() bool { return l.who.Role == api.RoleAdmin }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -76,6 +77,8 @@ func askConnectGit(l *call) (*form, error) {
 		Fields: []field{host,
 			{Name: "repository", Label: "Repository", Required: true, Hint: "acme/shop", Value: old.Repository},
 			{Name: "branch", Label: "Branch", Value: old.Branch, Help: "Empty for the default branch."},
+			{Name: "tag", Label: "Deploy tags instead", More: true, Value: old.Tag,
+				Help: "A pattern such as v*. The highest counts."},
 			{Name: "dir", Label: "Directory of the app", Value: old.Dir, Help: "Empty for the root."},
 			{Name: "manifest", Label: "Manifest or Compose file", More: true, Value: old.Manifest,
 				Help: "Only if it has another name."},
@@ -85,11 +88,12 @@ func askConnectGit(l *call) (*form, error) {
 			{Name: "wait", Label: "Wait until the other checks of a commit have passed", More: true, Kind: "checkbox", Value: ticked(old.Wait)},
 			{Name: "checks", Label: "Checks that must be among them", More: true, Kind: "area",
 				Value: strings.Join(old.Checks, "\n")},
+			{Name: "ignore", Label: "Checks that do not count", More: true, Kind: "area", Value: strings.Join(old.Ignore, "\n")},
 		},
 		do: func() (outcome, error) {
 			_, err := l.rack.ConnectGit(l, l.app(), api.GitSettings{Host: l.field("host"), Repository: l.field("repository"),
 				Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("manifest"), Paths: l.lines("paths"),
-				Wait: l.checked("wait"), Checks: l.lines("checks")})
+				Wait: l.checked("wait"), Checks: l.lines("checks"), Ignore: l.lines("ignore"), Tag: l.field("tag")})
 			return said("Connected.", err)
 		},
 	}
@@ -123,6 +127,38 @@ func askDeployGit(l *call) (*form, error) {
 	return f, nil
 }
 
+func askPauseGit(paused bool) func(l *call) (*form, error) {
+	verb, says, done := "Resume", "The newest commit that has waited is deployed.", "Pushes are deployed again."
+	if paused {
+		verb, says, done = "Pause", "New commits wait until you resume. Previews go on.", "New commits wait."
+	}
+	return func(l *call) (*form, error) {
+		f, _, err := l.gitForm(verb+" the pushes of "+string(l.app()), verb, "git "+strings.ToLower(verb))
+		if err != nil {
+			return nil, err
+		}
+		f.Says, f.do = says, func() (outcome, error) { return said(done, l.rack.PauseGit(l, l.app(), paused)) }
+		return f, nil
+	}
+}
+
+// visitPreview lets a browser that has signed in into a preview behind the login.
+func (c *Console) visitPreview(w http.ResponseWriter, r *http.Request) {
+	l, err := c.begin(r)
+	if err != nil {
+		c.refuse(w, r, err)
+		return
+	}
+	next, err := l.rack.VisitPreview(l, l.app(), l.query("to"))
+	if err != nil {
+		c.send(w, r, "notice", notice{Title: "You cannot open this preview", Problem: err.Error()}, c.statusOf(l, err))
+		return
+	}
+	// the policy of the page for signing in lets no form redirect to another site
+	w.Header().Set("Refresh", "0; url="+next)
+	c.send(w, r, "notice", notice{Title: "On to " + string(l.app()), Next: next}, http.StatusOK)
+}
+
 func askPreviews(l *call) (*form, error) {
 	f, g, err := l.gitForm("Previews of "+string(l.app()), "Save", "previews enable")
 	if err != nil {
@@ -133,11 +169,17 @@ func askPreviews(l *call) (*form, error) {
 	f.Fields = []field{
 		{Name: "max", Label: "At most", Kind: "number", Value: strconv.Itoa(old.Max), Help: "0 removes all previews."},
 		{Name: "variables", Label: "Set variables", Kind: "area",
-			Help: "One NAME=VALUE on each line. Forks get none. Now set: " + cmp.Or(strings.Join(old.Variables, ", "), "none")},
+			Help: "One NAME=VALUE on each line. Now set: " + cmp.Or(strings.Join(old.Variables, ", "), "none")},
 		{Name: "seed", Label: "Seed command", Value: old.Seed, Help: "Optional. It fills the empty databases."},
 		{Name: "mask", Label: "Mask command", Value: old.Mask,
 			Help: "Optional. With it, previews begin with the last backups of this app, which it must clean."},
 		{Name: "service", Label: "Service for these commands", Value: string(old.Service), Help: "Empty for the first."},
+		{Name: "login", Label: "Only for those who can sign in here", Kind: "checkbox",
+			Value: ticked(old.Visitors == api.VisitorsLogin)},
+		{Name: "drafts", Label: "Also for drafts", More: true, Kind: "checkbox", Value: ticked(old.Drafts)},
+		{Name: "label", Label: "Only with this label", More: true, Value: old.Label},
+		{Name: "forks", Label: "Variables that forks get too", More: true, Value: strings.Join(old.Forks, " "),
+			Help: "Strangers can read them. Separate their names by spaces."},
 	}
 	f.do = func() (outcome, error) {
 		most, err1 := l.whole("max", "the number of previews")
@@ -149,7 +191,9 @@ func askPreviews(l *call) (*form, error) {
 			return said("Pull requests get no previews.", l.rack.DisablePreviews(l, l.app()))
 		}
 		return said("Saved.", l.rack.EnablePreviews(l, l.app(), api.PreviewSettings{Max: most, Seed: l.field("seed"),
-			Mask: l.field("mask"), Service: api.ServiceName(l.field("service"))}, set, nil))
+			Mask: l.field("mask"), Service: api.ServiceName(l.field("service")), Drafts: l.checked("drafts"),
+			Label: l.field("label"), Forks: strings.Fields(l.field("forks")),
+			Visitors: map[bool]api.Visitors{true: api.VisitorsLogin, false: api.VisitorsAnyone}[l.checked("login")]}, set, nil))
 	}
 	return f, nil
 }

@@ -20,10 +20,11 @@ const (
 	buttonWait = 3 * time.Second
 )
 
-// routeLogins adds the pages that lead through the login provider. They need no pass.
+// routeLogins adds the pages that lead through the login provider, and into previews.
 func (c *Console) routeLogins() {
 	c.mux.HandleFunc("GET "+Path+"login", c.beginLogin)
 	c.mux.HandleFunc("GET "+Path+"login/callback", c.finishLogin)
+	c.mux.HandleFunc("GET "+Path+"apps/{app}/visit", c.visitPreview)
 	c.mux.HandleFunc("GET "+Path+"device", c.askDevice)
 	c.mux.HandleFunc("POST "+Path+"device", c.answerDevice)
 }

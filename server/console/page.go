@@ -225,11 +225,14 @@ func navigation(l *call, p *page) (*nav, error) {
 	}
 	n := &nav{Rack: info, Pages: rackPages, Troubles: info.Troubles, App: l.app(), Tab: p.Tab, Who: l.who,
 		Deploys: l.deploys()}
-	if l.deploys() {
+	if api.RoleRank(l.who.Role) >= api.RoleRank(api.RoleDeployer) {
 		n.Pages = slices.Concat(n.Pages, []entry{{"alerts", "Alerts"}})
 	}
 	if l.admin() {
 		n.Pages = slices.Concat(n.Pages, adminPages)
+	} else if l.who.Role == api.RoleTeamAdmin {
+		n.Pages = slices.Concat(n.Pages, slices.DeleteFunc(slices.Clone(adminPages),
+			func(e entry) bool { return e.Tab != "tokens" }))
 	}
 	n.Pages = slices.Concat(n.Pages, []entry{{"deleted", "Deleted apps"}})
 	n.InRack = n.App == "" && slices.ContainsFunc(n.Pages, func(e entry) bool { return e.Tab == p.Tab })

@@ -82,6 +82,7 @@ type action struct {
 func actions() map[string]action {
 	deployer := func(ask func(l *call) (*form, error)) action { return action{needs: api.RoleDeployer, ask: ask} }
 	admin := func(ask func(l *call) (*form, error)) action { return action{needs: api.RoleAdmin, ask: ask} }
+	governor := func(ask func(l *call) (*form, error)) action { return action{needs: api.RoleTeamAdmin, ask: ask} }
 	return map[string]action{
 		"new/upload":   {needs: api.RoleDeployer, ask: askNewUpload, files: true},
 		"new/compose":  {needs: api.RoleDeployer, ask: askNewCompose, files: true},
@@ -136,6 +137,8 @@ func actions() map[string]action {
 		"apps/{app}/git/connect":    deployer(askConnectGit),
 		"apps/{app}/git/disconnect": deployer(askDisconnectGit),
 		"apps/{app}/git/now":        deployer(askDeployGit),
+		"apps/{app}/git/pause":      deployer(askPauseGit(true)),
+		"apps/{app}/git/resume":     deployer(askPauseGit(false)),
 		"apps/{app}/git/previews":   deployer(askPreviews),
 		"apps/{app}/git/approve":    deployer(askApprovePreview),
 
@@ -153,8 +156,8 @@ func actions() map[string]action {
 		"apps/{app}/clone":    deployer(askClone),
 		"apps/{app}/expire":   deployer(askExpire),
 		"apps/{app}/delete":   deployer(askDelete),
-		"apps/{app}/lock":     admin(askLock(true)),
-		"apps/{app}/unlock":   admin(askLock(false)),
+		"apps/{app}/lock":     governor(askLock(true)),
+		"apps/{app}/unlock":   governor(askLock(false)),
 		"deleted/undelete":    deployer(askUndelete),
 
 		"nodes/{node}/cordon":   admin(askCordon),
@@ -179,8 +182,8 @@ func actions() map[string]action {
 		"drains/test":   admin(askTestDrain),
 		"drains/remove": admin(askRemoveDrain),
 
-		"tokens/invite": admin(askInvite),
-		"tokens/create": admin(askCreateToken),
-		"tokens/remove": admin(askRemoveToken),
+		"tokens/invite": governor(askInvite),
+		"tokens/create": governor(askCreateToken),
+		"tokens/remove": governor(askRemoveToken),
 	}
 }

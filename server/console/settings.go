@@ -21,7 +21,7 @@ func showSettings(l *call) (*page, error) {
 	app, err1 := l.rack.App(l, l.app())
 	known, err2 := l.manifest()
 	g, err3 := l.git()
-	data := settingsPage{app, known, g, l.deploys(), l.admin()}
+	data := settingsPage{app, known, g, l.deploys(), l.has(api.RoleTeamAdmin)}
 	return &page{Title: "Settings of " + string(l.app()), Tab: "settings", Parts: []part{{ID: "settings", Data: data}}},
 		firstError(err1, err2, err3)
 }

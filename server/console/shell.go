@@ -45,7 +45,7 @@ func (l *call) mayEnter() error {
 	}
 	return api.Errorf(api.CodeDenied,
 		"token %q has the role %s, which may not run commands; ask an admin for one with the role deployer", l.who.Name,
-		l.who.Role)
+		cmp.Or(l.role, l.who.Role))
 }
 
 // shellPage is the data of the page with a terminal. With Resource, that has the prompt of this database.

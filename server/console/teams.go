@@ -1,6 +1,8 @@
 package console
 
 import (
+	"slices"
+
 	"slipway/api"
 )
 
@@ -13,8 +15,8 @@ func showTeams(l *call) (*page, error) {
 // teamField returns the choice of the team of a new app; nothing if the caller has none to make.
 func teamField(l *call) []field {
 	f := field{Name: "team", Label: "Team", Kind: "select", Help: "Only its apps can call the new one."}
-	if l.who.Limited() {
-		for _, name := range l.who.Teams {
+	if seen := l.who.Seen(); seen.Limited() {
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(seen.Teams))) {
 			f.Options = append(f.Options, option{string(name), string(name)})
 		}
 	} else {

@@ -33,7 +33,8 @@ func tokenFields(role, life string) []field {
 		{Name: "name", Label: "Name", Required: true, Help: "The audit log shows it."},
 		{Name: "role", Label: "Role", Kind: "select", Value: role, Options: []option{
 			{api.RoleViewer, "viewer: reads, but no values"}, {api.RoleProposer, "proposer: reads, and proposes changes"},
-			{api.RoleDeployer, "deployer: changes apps"}, {api.RoleAdmin, "admin: changes everything"}}},
+			{api.RoleDeployer, "deployer: changes apps"}, {api.RoleTeamAdmin, "team-admin: also sets gates, and gives access"},
+			{api.RoleAdmin, "admin: changes everything"}}},
 		{Name: "apps", Label: "Only for these apps", Help: "Separate them by spaces. Empty for all apps, unless you name teams."},
 		{Name: "teams", Label: "And for the apps of these teams", Help: "It can also create apps in them."},
 		{Name: "expires", Label: "It expires", Kind: "select", Options: lives, Value: life},

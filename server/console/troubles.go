@@ -25,7 +25,7 @@ func (l *call) wrong(app api.AppName) (*wrong, error) {
 		return l.seen.wrong, nil
 	}
 	all, err := l.rack.Troubles(l, app)
-	w := &wrong{All: all, App: app, Only: l.who.Scope()}
+	w := &wrong{All: all, App: app, Only: l.who.Seen().Scope()}
 	if api.CodeOf(err) == api.CodeInvalid {
 		w.Unknown, err = err.Error(), nil
 	}

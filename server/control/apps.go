@@ -10,14 +10,14 @@ import (
 )
 
 // ListApps lists the apps that the caller may see.
-func (s *Server) ListApps(ctx context.Context, _ *pb.ListAppsRequest) (*pb.Documents, error) {
+func (s *Server) ListApps(ctx context.Context, _ *pb.ListAppsRequest) ([]api.AppInfo, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	all, err := s.visibleTroubles(ctx, v, "")
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	troubles := map[api.AppName][]api.Trouble{}
 	for _, t := range all {
@@ -29,61 +29,66 @@ func (s *Server) ListApps(ctx context.Context, _ *pb.ListAppsRequest) (*pb.Docum
 			apps = append(apps, appInfo(v, a, troubles[a.Name]))
 		}
 	}
-	return documents(apps, nil)
+	return apps, nil
 }
 
 // GetApp describes one app.
-func (s *Server) GetApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) GetApp(ctx context.Context, r *pb.AppRequest) (*api.AppInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(s.describeApp(ctx, v, a))
+	info, err := s.describeApp(ctx, v, a)
+	id, _, _ := s.cfg.Callers.Pass(ctx)
+	if t, ok := v.Token(id); ok && len(t.Also) > 0 {
+		info.Role = v.RoleIn(t, a)
+	}
+	return &info, err
 }
 
 // CreateApp creates an app.
-func (s *Server) CreateApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) CreateApp(ctx context.Context, r *pb.AppRequest) (*api.AppInfo, error) {
 	if err := api.CheckName("app", r.GetApp()); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	app := api.App{Name: api.AppName(r.GetApp())}
 	if app.Team, err = s.teamFor(ctx, v, app.Name, api.TeamName(r.GetTeam()), ""); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "app", state.CreateApp{App: app}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.GetApp(ctx, r)
 }
 
 // DeleteApp starts to delete an app: first its processes stop, then its records are removed.
-func (s *Server) DeleteApp(ctx context.Context, r *pb.AppRequest) (*pb.Empty, error) {
+func (s *Server) DeleteApp(ctx context.Context, r *pb.AppRequest) error {
 	if v, a, err := s.readApp(ctx, r.GetApp()); err == nil {
 		if err := s.checkUnused(ctx, v, a); err != nil {
-			return nil, pb.Error(err)
+			return err
 		}
 	}
 	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.DeleteApp{App: api.AppName(r.GetApp())})
 }
 
 // LockApp sets or clears the lock that keeps an app from being deleted.
-func (s *Server) LockApp(ctx context.Context, r *pb.LockAppRequest) (*pb.Empty, error) {
+func (s *Server) LockApp(ctx context.Context, r *pb.LockAppRequest) error {
 	cmd := state.LockApp{App: api.AppName(r.GetApp()), Locked: r.GetLocked()}
 	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
 }
 
 // changeApp proposes one command for an existing app.
-func (s *Server) changeApp(ctx context.Context, app, id string, cmd state.Command) (*pb.Empty, error) {
+func (s *Server) changeApp(ctx context.Context, app, id string, cmd state.Command) error {
 	req := s.request(ctx, id)
 	if _, _, err := s.readApp(ctx, app); err != nil {
-		return done(s.repeated(req, cmd.Type(), err))
+		return s.repeated(req, cmd.Type(), err)
 	}
 	_, err := s.propose(ctx, req, cmd.Type(), cmd)
-	return done(err)
+	return err
 }
 
 // describeApp describes an app with its troubles.

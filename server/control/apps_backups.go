@@ -10,19 +10,19 @@ import (
 )
 
 // ListAppBackups lists the backups of a whole app, newest first.
-func (s *Server) ListAppBackups(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListAppBackups(ctx context.Context, r *pb.AppRequest) ([]api.AppBackup, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err == nil {
 		err = needGenerations(v)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return documents(append([]api.AppBackup{}, v.AppBackups(a.Name)...), nil)
+	return append([]api.AppBackup{}, v.AppBackups(a.Name)...), nil
 }
 
 // BackUpApp starts a backup of all databases and volumes of an app.
-func (s *Server) BackUpApp(ctx context.Context, r *pb.AppBackupRequest) (*pb.Document, error) {
+func (s *Server) BackUpApp(ctx context.Context, r *pb.AppBackupRequest) (*api.AppBackup, error) {
 	return document(s.backUpApp(ctx, r))
 }
 
@@ -76,22 +76,23 @@ func findAppBackup(v *state.View, app api.AppName, called string) (api.AppBackup
 }
 
 // DeleteAppBackup deletes all parts of a backup of an app.
-func (s *Server) DeleteAppBackup(ctx context.Context, r *pb.AppBackupRequest) (*pb.Empty, error) {
+func (s *Server) DeleteAppBackup(ctx context.Context, r *pb.AppBackupRequest) error {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return done(err)
+		return err
 	}
 	if err := needGenerations(v); err != nil {
-		return done(err)
+		return err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "backup",
 		state.DropAppBackup{App: a.Name, Backup: api.BackupID(r.GetBackup())})
-	return done(err)
+	return err
 }
 
 // RestoreApp starts to restore all parts of a backup of an app, and returns the records that they fill.
-func (s *Server) RestoreApp(ctx context.Context, r *pb.AppBackupRequest) (*pb.Documents, error) {
-	return documents(s.restoreApp(ctx, r))
+func (s *Server) RestoreApp(ctx context.Context, r *pb.AppBackupRequest) ([]api.VolumeRecord, error) {
+	begun, err := s.restoreApp(ctx, r)
+	return copiesOf(begun), err
 }
 
 func (s *Server) restoreApp(ctx context.Context, r *pb.AppBackupRequest) (begun []*api.VolumeRecord, err error) {

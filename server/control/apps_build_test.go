@@ -24,16 +24,15 @@ func TestABuildThatWaitsSaysSo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b, err := pb.Unmarshal[api.BuildInfo](found.GetJson()); err != nil || b.Waiting != reason || b.Status != api.BuildRunning {
-		t.Errorf("the build is %+v, %v", b, err)
+	if found.Waiting != reason || found.Status != api.BuildRunning {
+		t.Errorf("the build is %+v", found)
 	}
 	for _, object := range []string{"B1", ""} {
-		found, err := s.GetWhy(t.Context(), &pb.ObjectRequest{App: "shop", Id: object})
+		why, err := s.GetWhy(t.Context(), &pb.ObjectRequest{App: "shop", Id: object})
 		if err != nil {
 			t.Fatal(err)
 		}
-		why, err := pb.Unmarshal[api.Why](found.GetJson())
-		if err != nil || len(why.Causes) == 0 || !strings.HasSuffix(why.Causes[0].Text, reason) || object != "" && why.Status != "waiting" {
+		if len(why.Causes) == 0 || !strings.HasSuffix(why.Causes[0].Text, reason) || object != "" && why.Status != "waiting" {
 			t.Errorf("why %q: %+v, %v", object, why, err)
 		}
 	}
@@ -42,8 +41,8 @@ func TestABuildThatWaitsSaysSo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d, err := pb.Unmarshal[api.Deployment](found.GetJson()); err != nil || !strings.Contains(d.Cause, build) || d.Status != api.DeployCancelled {
-			t.Errorf("cancelled: %+v, %v", d, err)
+		if !strings.Contains(found.Cause, build) || found.Status != api.DeployCancelled {
+			t.Errorf("cancelled: %+v", found)
 		}
 		if build == "B1" { // as the leader does once the process has ended
 			p, _ := r.View().Process("p1")

@@ -17,14 +17,14 @@ import (
 
 // CloneApp creates an app with the environment and the build of the active release of another one. If that fails, it
 // leaves no app behind. The caller does the rest; see BeginClone.
-func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Document, error) {
+func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*api.BuildInfo, error) {
 	_, app, release, err := s.newClone(ctx, r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	if _, err := s.propose(ctx, req, "app", state.CreateApp{App: app}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	id, err := s.fillCopy(ctx, app.Name, release, r.GetRequestId())
 	if err != nil {
@@ -32,7 +32,7 @@ func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*pb.Docum
 		if undone != nil {
 			s.cfg.Log.Warn("incomplete clone not removed", "app", app.Name, "err", undone)
 		}
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(id)})
 }
@@ -91,7 +91,7 @@ func (s *Server) fillCopy(
 	if len(env) > 0 {
 		_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: env, Replace: true, RequestId: call})
 		if err != nil {
-			return "", pb.FromError(err)
+			return "", err
 		}
 	}
 	return s.copyBuild(ctx, build, app, call)
@@ -110,16 +110,16 @@ func (s *Server) copyBuild(ctx context.Context, build *api.Build, app api.AppNam
 }
 
 // ExpireApp sets when the rack deletes an app.
-func (s *Server) ExpireApp(ctx context.Context, r *pb.ExpireAppRequest) (*pb.Empty, error) {
+func (s *Server) ExpireApp(ctx context.Context, r *pb.ExpireAppRequest) error {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	expires, err := s.expiry(v, r.GetExpires())
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "expiry", state.ExpireApp{App: a.Name, At: expires})
 	}
-	return done(err)
+	return err
 }
 
 // expiry checks when an app is to be deleted.

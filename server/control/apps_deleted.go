@@ -11,10 +11,10 @@ import (
 )
 
 // ListDeleted lists the deleted apps that can be restored.
-func (s *Server) ListDeleted(ctx context.Context, _ *pb.ListAppsRequest) (*pb.Documents, error) {
+func (s *Server) ListDeleted(ctx context.Context, _ *pb.ListAppsRequest) ([]api.DeletedApp, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := []api.DeletedApp{}
 	for d := range v.DeletedApps() {
@@ -23,11 +23,11 @@ func (s *Server) ListDeleted(ctx context.Context, _ *pb.ListAppsRequest) (*pb.Do
 				api.DeletedApp{ID: d.ID, Name: d.App.Name, Deleted: d.Deleted, Until: d.Deleted.Add(api.KeptDeleted)})
 		}
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // UndeleteApp restores a deleted app with its volumes, and deploys the release that was active.
-func (s *Server) UndeleteApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) UndeleteApp(ctx context.Context, r *pb.AppRequest) (*api.AppInfo, error) {
 	req := s.request(ctx, r.GetRequestId())
 	ref, err := s.ownDeleted(ctx, r.GetApp())
 	if err == nil {
@@ -36,7 +36,7 @@ func (s *Server) UndeleteApp(ctx context.Context, r *pb.AppRequest) (*pb.Documen
 		err = s.repeated(req, "undelete", err)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	name, _, _ := strings.Cut(r.GetApp(), ".") // an ID begins with the name and a dot
 	return s.GetApp(ctx, &pb.AppRequest{App: name})

@@ -21,10 +21,10 @@ const (
 )
 
 // GetManifest says where the manifest of an app is, and what it says.
-func (s *Server) GetManifest(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) GetManifest(ctx context.Context, r *pb.AppRequest) (*api.ManifestInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(manifestOf(v, a), needFormat(v, state.FormatHeld))
 }
@@ -87,7 +87,7 @@ func heldOf(v *state.View, r *pb.CreateBuildRequest) (*api.Held, error) {
 
 // ChangeManifest changes the manifest that the rack holds, and deploys it. For one in the source, it returns the lines
 // to add.
-func (s *Server) ChangeManifest(ctx context.Context, r *pb.ChangeManifestRequest) (*pb.Document, error) {
+func (s *Server) ChangeManifest(ctx context.Context, r *pb.ChangeManifestRequest) (*api.ManifestResult, error) {
 	return document(s.changeManifest(ctx, r))
 }
 
@@ -198,11 +198,7 @@ func (s *Server) buildHeld(
 				"deploy it once more: slipway deploy -a %[1]s", a.Name)
 		}
 	}
-	doc, err := s.createBuild(ctx, r, id, nil)
-	if err != nil {
-		return nil, pb.FromError(err)
-	}
-	return pb.Unmarshal[*api.BuildInfo](doc.GetJson())
+	return s.createBuild(ctx, r, id, nil)
 }
 
 // describeChanges returns the description of their release.

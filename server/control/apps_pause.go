@@ -12,32 +12,32 @@ import (
 )
 
 // PauseApp keeps new requests from an app or one of its services, until ResumeApp.
-func (s *Server) PauseApp(ctx context.Context, r *pb.PauseAppRequest) (*pb.Document, error) {
+func (s *Server) PauseApp(ctx context.Context, r *pb.PauseAppRequest) (*api.AppInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err == nil {
 		err = checkPause(v, a, r)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	p := api.Pause{Service: api.ServiceName(r.GetService()), Wait: time.Duration(r.GetWait()), Page: r.GetPage()}
 	return s.pauseChange(ctx, r.GetApp(), r.GetRequestId(), state.PauseApp{App: a.Name, Pause: p})
 }
 
 // ResumeApp ends the pause of a service, or all pauses of an app.
-func (s *Server) ResumeApp(ctx context.Context, r *pb.ServiceRequest) (*pb.Document, error) {
+func (s *Server) ResumeApp(ctx context.Context, r *pb.ServiceRequest) (*api.AppInfo, error) {
 	cmd := state.ResumeApp{App: api.AppName(r.GetApp()), Service: api.ServiceName(r.GetService())}
 	return s.pauseChange(ctx, r.GetApp(), r.GetRequestId(), cmd)
 }
 
 // pauseChange returns when every router knows of the change: who pauses an app to work on its database wants no request
 // after that.
-func (s *Server) pauseChange(ctx context.Context, app, id string, cmd state.Command) (*pb.Document, error) {
-	if _, err := s.changeApp(ctx, app, id, cmd); err != nil {
+func (s *Server) pauseChange(ctx context.Context, app, id string, cmd state.Command) (*api.AppInfo, error) {
+	if err := s.changeApp(ctx, app, id, cmd); err != nil {
 		return nil, err
 	}
 	if err := s.waitRouters(ctx); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.GetApp(ctx, &pb.AppRequest{App: app})
 }

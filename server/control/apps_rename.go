@@ -12,10 +12,10 @@ import (
 )
 
 // RenameApp begins to rename an app. runRenames does the rest.
-func (s *Server) RenameApp(ctx context.Context, r *pb.RenameAppRequest) (*pb.Document, error) {
+func (s *Server) RenameApp(ctx context.Context, r *pb.RenameAppRequest) (*api.AppInfo, error) {
 	req, to := s.request(ctx, r.GetRequestId()), api.AppName(r.GetName())
 	if err := s.repeated(req, "rename", s.beginRename(ctx, req, r.GetApp(), to)); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	v := s.cfg.Store.View()
 	if a, ok := v.App(api.AppName(r.GetApp())); ok {

@@ -14,27 +14,27 @@ import (
 
 // StopApp deploys the active release of an app once more, without any process. So gates, the order of services and the
 // history are those of every deployment. The app keeps its data, its names and its part of a quota.
-func (s *Server) StopApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) StopApp(ctx context.Context, r *pb.AppRequest) (*api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if d, ok := s.deploymentOf(ctx, v, r.GetRequestId()); ok { // the call is a retry
-		return document(d, nil)
+		return d, nil
 	}
 	if err := s.checkStoppable(ctx, v, a); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(s.stopApp(ctx, v, a, r.GetRequestId()))
+	return s.stopApp(ctx, v, a, r.GetRequestId())
 }
 
 // StartApp deploys a stopped app with its processes.
-func (s *Server) StartApp(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) StartApp(ctx context.Context, r *pb.AppRequest) (*api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(s.startApp(ctx, v, a, r.GetRequestId()))
+	return s.startApp(ctx, v, a, r.GetRequestId())
 }
 
 // checkStoppable returns why an app cannot stop now.

@@ -63,10 +63,10 @@ func (db archived) explain(what string, err error) error {
 }
 
 // GetArchive describes to which times a database can be restored.
-func (s *Server) GetArchive(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) GetArchive(ctx context.Context, r *pb.ObjectRequest) (*api.Archive, error) {
 	db, err := s.findArchived(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	a, err := s.cfg.Archives.Describe(ctx, db.record)
 	if db.off() {
@@ -76,20 +76,20 @@ func (s *Server) GetArchive(ctx context.Context, r *pb.ObjectRequest) (*pb.Docum
 }
 
 // CreateBaseBackup makes a base backup of a database, and tries it.
-func (s *Server) CreateBaseBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) CreateBaseBackup(ctx context.Context, r *pb.ObjectRequest) (*api.BaseBackup, error) {
 	db, err := s.findArchived(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if db.off() || db.v.Primary(db.record.Key()) == nil {
 		silent := api.Errorf(api.CodeConflict, "it sends no %s", api.LogOf(db.record.Resource))
-		return nil, pb.Error(db.explain("gets no base backup", silent))
+		return nil, db.explain("gets no base backup", silent)
 	}
 	b, err := s.cfg.Archives.CreateBase(ctx, db.record)
 	if err != nil {
-		return nil, pb.Error(db.explain("has no new base backup", api.Errorf(api.CodeConflict, "%s", err)))
+		return nil, db.explain("has no new base backup", api.Errorf(api.CodeConflict, "%s", err))
 	}
-	return document(b, nil)
+	return &b, nil
 }
 
 // findPoint returns the point that a request names, and the resource that is to get it, if the two fit.
@@ -132,25 +132,25 @@ func (s *Server) findPoint(ctx context.Context, r *pb.PointRequest) (p api.Point
 }
 
 // FindPoint checks that a moment of a database can be restored.
-func (s *Server) FindPoint(ctx context.Context, r *pb.PointRequest) (*pb.Document, error) {
+func (s *Server) FindPoint(ctx context.Context, r *pb.PointRequest) (*api.Point, error) {
 	p, _, err := s.findPoint(ctx, r)
 	return document(p, err)
 }
 
 // StartPointRestore starts to restore a moment of a database into a new generation of the volume of a resource.
-func (s *Server) StartPointRestore(ctx context.Context, r *pb.PointRequest) (*pb.Document, error) {
+func (s *Server) StartPointRestore(ctx context.Context, r *pb.PointRequest) (*api.VolumeRecord, error) {
 	p, into, err := s.findPoint(ctx, r)
 	if err == nil {
 		err = p.Refusal(into.App, api.ResourceName(r.GetResource()), api.ResourceName(r.GetInto()))
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	res, err := s.propose(ctx, req, "restore",
 		state.BeginRestore{Key: into, Backup: p.Base, Point: &p, Suffix: req.ids.Suffix()})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(findVolume(s.cfg.Store.View(), into.App, api.VolumeID(res.Value)))
+	return findVolume(s.cfg.Store.View(), into.App, api.VolumeID(res.Value))
 }

@@ -14,19 +14,19 @@ import (
 )
 
 // ListAuthorities describes the rack's CAs, the one that signs first.
-func (s *Server) ListAuthorities(ctx context.Context, _ *pb.ListAuthoritiesRequest) (*pb.Documents, error) {
+func (s *Server) ListAuthorities(ctx context.Context, _ *pb.ListAuthoritiesRequest) ([]api.Authority, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return documents(authorities(v), nil)
+	return authorities(v), nil
 }
 
 // RotateAuthority starts to replace the CA that signs, or continues a replacement without some machines.
-func (s *Server) RotateAuthority(ctx context.Context, r *pb.RotateAuthorityRequest) (*pb.Documents, error) {
+func (s *Server) RotateAuthority(ctx context.Context, r *pb.RotateAuthorityRequest) ([]api.Authority, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	var cmd state.Command = state.LeaveBehind{Machines: r.GetLeave()}
@@ -39,9 +39,9 @@ func (s *Server) RotateAuthority(ctx context.Context, r *pb.RotateAuthorityReque
 		_, err = s.propose(ctx, req, "authority", cmd)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return documents(authorities(s.cfg.Store.View()), nil)
+	return authorities(s.cfg.Store.View()), nil
 }
 
 // rotation returns the command that adds the new CA.

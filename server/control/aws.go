@@ -15,45 +15,45 @@ import (
 const secretMax = 256
 
 // GetAWS describes the account at AWS, and everything that it holds.
-func (s *Server) GetAWS(ctx context.Context, _ *pb.GetAWSRequest) (*pb.Document, error) {
+func (s *Server) GetAWS(ctx context.Context, _ *pb.GetAWSRequest) (*managed.Overview, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	c, ok := v.Cloud()
 	if !ok {
-		return nil, pb.Error(api.Errorf(api.CodeNotFound,
-			"the rack has no account at AWS, and leaves AWS alone; set one with: slipway aws set --region REGION"))
+		return nil, api.Errorf(api.CodeNotFound,
+			"the rack has no account at AWS, and leaves AWS alone; set one with: slipway aws set --region REGION")
 	}
 	out := managed.Overview{Account: c.Account, Resources: []managed.Resource{}}
 	for i := range c.Resources {
 		out.Resources = append(out.Resources, c.Resources[i].Resource)
 	}
-	return document(out, nil)
+	return &out, nil
 }
 
 // PutAWS sets the account, after a check that AWS accepts its keys.
-func (s *Server) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document, error) {
+func (s *Server) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*managed.Overview, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if v.Format() < state.FormatManaged {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
+		return nil, api.Errorf(api.CodeConflict,
 			"the rack has format %d, and an account at AWS needs format %d; finish the upgrade first: slipway rack upgrade",
-			v.Format(), state.FormatManaged))
+			v.Format(), state.FormatManaged)
 	}
 	cmd := state.SetAccount{}
 	if err := json.Unmarshal(r.GetAccount(), &cmd.Account); err != nil {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "the settings of the account cannot be read: %v", err))
+		return nil, api.Errorf(api.CodeInvalid, "the settings of the account cannot be read: %v", err)
 	}
 	if err := cmd.Account.Check(); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if cmd.Account.Default && v.Format() < state.FormatPlaces {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
+		return nil, api.Errorf(api.CodeConflict,
 			"the rack has format %d, and --default needs format %d; finish the upgrade first: slipway rack upgrade",
-			v.Format(), state.FormatPlaces))
+			v.Format(), state.FormatPlaces)
 	}
 	old, known := v.Cloud()
 	if known && len(old.Resources) > 0 && cmd.Account.Endpoint == "" { // they cannot move to another one
@@ -61,29 +61,29 @@ func (s *Server) PutAWS(ctx context.Context, r *pb.PutAWSRequest) (*pb.Document,
 	}
 	secret := r.GetSecretKey()
 	if len(secret) > secretMax {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "the secret key has %d bytes, the limit is %d", len(secret),
-			secretMax))
+		return nil, api.Errorf(api.CodeInvalid, "the secret key has %d bytes, the limit is %d", len(secret),
+			secretMax)
 	}
 	if secret != "" {
 		if cmd.Secret, err = s.secrets.SealCloud(cmd.Account.AccessKey, cmd.Account.Endpoint, secret); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	} else if known && old.AccessKey == cmd.Account.AccessKey && old.Endpoint == cmd.Account.Endpoint {
 		if secret, err = s.secrets.Cloud(old); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	if (cmd.Account.AccessKey == "") != (secret == "") {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "an access key and its secret key belong together; give both"))
+		return nil, api.Errorf(api.CodeInvalid, "an access key and its secret key belong together; give both")
 	}
 	if s.cfg.AWSNumber != nil {
 		if cmd.Account.Number, err = s.cfg.AWSNumber(ctx, cmd.Account, secret); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	keepNetwork(&cmd.Account, old)
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "aws", cmd); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.GetAWS(ctx, nil)
 }
@@ -106,15 +106,15 @@ func keepNetwork(at *managed.Account, old *state.Cloud) {
 
 // RemoveAWS makes the rack leave AWS alone. It is refused while something is held there or asked for, and while a pool
 // gets its machines there.
-func (s *Server) RemoveAWS(ctx context.Context, r *pb.RemoveAWSRequest) (*pb.Empty, error) {
+func (s *Server) RemoveAWS(ctx context.Context, r *pb.RemoveAWSRequest) error {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	c, ok := v.Cloud()
 	if !ok {
 		_, err := s.GetAWS(ctx, nil)
-		return nil, err
+		return err
 	}
 	for a := range v.Apps() {
 		for _, id := range []api.ReleaseID{a.Release, v.TargetRelease(a)} {
@@ -123,23 +123,23 @@ func (s *Server) RemoveAWS(ctx context.Context, r *pb.RemoveAWSRequest) (*pb.Emp
 				continue
 			}
 			if release.Managed != nil {
-				return nil, pb.Error(api.Errorf(api.CodeConflict,
-					"app %s has resources at AWS in its manifest; remove them there and deploy, or delete the app", a.Name))
+				return api.Errorf(api.CodeConflict,
+					"app %s has resources at AWS in its manifest; remove them there and deploy, or delete the app", a.Name)
 			}
 			if err := s.checkValues(c.ValuesOf(a.Name, a.Created), release); err != nil {
-				return nil, pb.Error(err)
+				return err
 			}
 		}
 	}
 	for f := range v.Fleets() {
 		if f.Provider == pools.AWS && !f.Manual {
-			return nil, pb.Error(api.Errorf(api.CodeConflict,
+			return api.Errorf(api.CodeConflict,
 				"pool %s gets its machines from %s at AWS; choose another provider, or none: slipway pools set %s --provider none",
-				f.Pool, f.From(), f.Pool))
+				f.Pool, f.From(), f.Pool)
 		}
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "aws", state.RemoveAccount{})
-	return done(err)
+	return err
 }
 
 // checkValues returns an error if the environment of a release refers to values at AWS.

@@ -17,7 +17,7 @@ func TestTheAccountAtAWS(t *testing.T) {
 	r, s := newRacingStore(t)
 	refused := func(what string, err error, want string) {
 		t.Helper()
-		if err = pb.FromError(err); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), want) {
+		if api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", what, err, want)
 		}
 	}
@@ -36,11 +36,11 @@ func TestTheAccountAtAWS(t *testing.T) {
 
 	growth := pools.Growth{Max: 3, Provider: pools.AWS, Group: "slipway-front", Idle: pools.IdleDefault}
 	r.apply(state.SetGrowth{Pool: "front", Growth: &growth})
-	_, err = s.RemoveAWS(t.Context(), &pb.RemoveAWSRequest{})
+	err = s.RemoveAWS(t.Context(), &pb.RemoveAWSRequest{})
 	refused("with a pool", err, "pool front gets its machines from the Auto Scaling group slipway-front at AWS; "+
 		"choose another provider, or none: slipway pools set front --provider none")
 	r.apply(state.SetGrowth{Pool: "front"})
-	if _, err := s.RemoveAWS(t.Context(), &pb.RemoveAWSRequest{}); err != nil {
+	if err := s.RemoveAWS(t.Context(), &pb.RemoveAWSRequest{}); err != nil {
 		t.Error(err)
 	}
 }

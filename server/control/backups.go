@@ -14,16 +14,16 @@ import (
 )
 
 // ListBackups lists the backups of an app.
-func (s *Server) ListBackups(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListBackups(ctx context.Context, r *pb.AppRequest) ([]api.Backup, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	out := []api.Backup{}
 	for _, b := range v.Backups(a.Name, "") {
 		out = append(out, *publicBackup(b))
 	}
-	return documents(out, nil)
+	return out, nil
 }
 
 // backupResource returns the service of a resource that the rack runs and that has data.
@@ -54,19 +54,19 @@ func backupResource(v *state.View, a *api.App, name string) (*api.ServiceSpec, e
 }
 
 // CreateBackup starts a backup now.
-func (s *Server) CreateBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) CreateBackup(ctx context.Context, r *pb.ObjectRequest) (*api.Backup, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if v.Format() < state.FormatBackups {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
+		return nil, api.Errorf(api.CodeConflict,
 			"the rack has format %d, and backups need format %d; finish the upgrade first: slipway rack upgrade", v.Format(),
-			state.FormatBackups))
+			state.FormatBackups)
 	}
 	spec, err := backupResource(v, a, r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	b := api.Backup{
@@ -74,7 +74,7 @@ func (s *Server) CreateBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Doc
 		Author: req.actor, Created: s.cfg.Now(), Type: spec.Resource, Image: imageName(v, a.Name, spec),
 	}
 	_, err = s.propose(ctx, req, "backup", state.PutBackup{Backup: b})
-	return document(publicBackup(&b), err)
+	return publicBackup(&b), err
 }
 
 // findBackup returns a backup of an app.
@@ -106,40 +106,40 @@ func (s *Server) keptBackup(ctx context.Context, app, id string) (*api.Backup, e
 }
 
 // TryBackup verifies a backup again: it is loaded into a new process and compared.
-func (s *Server) TryBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) TryBackup(ctx context.Context, r *pb.ObjectRequest) (*api.Backup, error) {
 	kept, err := s.keptBackup(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	b := *kept
 	b.Status, b.Message, b.Ended = api.BackupRunning, "", time.Time{}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "try", state.PutBackup{Backup: b})
-	return document(publicBackup(&b), err)
+	return publicBackup(&b), err
 }
 
 // DeleteBackup removes a backup.
-func (s *Server) DeleteBackup(ctx context.Context, r *pb.ObjectRequest) (*pb.Empty, error) {
+func (s *Server) DeleteBackup(ctx context.Context, r *pb.ObjectRequest) error {
 	req := s.request(ctx, r.GetRequestId())
 	b, err := s.findBackup(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return done(s.repeated(req, "backup", err))
+		return s.repeated(req, "backup", err)
 	}
 	_, err = s.propose(ctx, req, "backup", state.DropBackup{App: b.App, Backup: b.ID})
-	return done(err)
+	return err
 }
 
 // ReadBackup sends the dump of a backup.
 func (s *Server) ReadBackup(r *pb.ObjectRequest, stream grpc.ServerStreamingServer[pb.BuildChunk]) error {
 	b, err := s.keptBackup(stream.Context(), r.GetApp(), r.GetId())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	out := bufio.NewWriterSize(chunkWriter(func(b []byte) error { return stream.Send(&pb.BuildChunk{Data: b}) }),
 		chunkSize)
 	if err := s.cfg.Backups.Copy(stream.Context(), b, out); err != nil {
-		return pb.Error(err)
+		return err
 	}
-	return pb.Error(out.Flush())
+	return out.Flush()
 }
 
 // publicBackup returns a backup without what callers must not see.

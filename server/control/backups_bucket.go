@@ -19,15 +19,15 @@ type Recovery interface {
 }
 
 // GetBackupStore describes the bucket that gets every backup.
-func (s *Server) GetBackupStore(ctx context.Context, _ *pb.GetBackupStoreRequest) (*pb.Document, error) {
+func (s *Server) GetBackupStore(ctx context.Context, _ *pb.GetBackupStoreRequest) (*api.BackupStore, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	store, ok := v.BackupStore()
 	if !ok {
-		return nil, pb.Error(api.Errorf(api.CodeNotFound,
-			"the rack has no bucket for backups; set one with: slipway rack bucket set"))
+		return nil, api.Errorf(api.CodeNotFound,
+			"the rack has no bucket for backups; set one with: slipway rack bucket set")
 	}
 	return document(s.describeStore(ctx, v, store), nil)
 }
@@ -41,32 +41,32 @@ func (s *Server) describeStore(ctx context.Context, v *state.View, store *state.
 }
 
 // CheckBucket reads everything in the bucket, and describes it afterwards.
-func (s *Server) CheckBucket(ctx context.Context, r *pb.GetBackupStoreRequest) (*pb.Document, error) {
+func (s *Server) CheckBucket(ctx context.Context, r *pb.GetBackupStoreRequest) (*api.BackupStore, error) {
 	if _, ok := s.cfg.Store.View().BackupStore(); ok && s.cfg.Recovery != nil {
 		if err := s.cfg.Recovery.Check(ctx); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	return s.GetBackupStore(ctx, r)
 }
 
 // SetRecoveryKey sets the key to which the states in the bucket are encrypted.
-func (s *Server) SetRecoveryKey(ctx context.Context, r *pb.SetRecoveryKeyRequest) (*pb.Empty, error) {
+func (s *Server) SetRecoveryKey(ctx context.Context, r *pb.SetRecoveryKeyRequest) error {
 	to, err := age.ParseX25519Recipient(r.GetRecipient())
 	if err != nil { // it is not shown: it may be the secret part
-		return done(api.Errorf(api.CodeInvalid, "the public part of a recovery key is an X25519 recipient of age: age1…"))
+		return api.Errorf(api.CodeInvalid, "the public part of a recovery key is an X25519 recipient of age: age1…")
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "bucket",
 		state.SetRecoveryKey{Recipient: to.String(), Replace: r.GetReplace()})
-	return done(err)
+	return err
 }
 
 // PutBackupStore sets the bucket, after a check that it can be written and read.
-func (s *Server) PutBackupStore(ctx context.Context, r *pb.PutBackupStoreRequest) (*pb.Document, error) {
+func (s *Server) PutBackupStore(ctx context.Context, r *pb.PutBackupStoreRequest) (*api.BackupStore, error) {
 	if v := s.cfg.Store.View(); v.Format() < state.FormatStores {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
+		return nil, api.Errorf(api.CodeConflict,
 			"the rack has format %d, and a bucket for backups needs format %d; finish the upgrade first: slipway rack upgrade",
-			v.Format(), state.FormatStores))
+			v.Format(), state.FormatStores)
 	}
 	store := state.BackupStore{Endpoint: strings.TrimRight(r.GetEndpoint(), "/"), Bucket: r.GetBucket(),
 		Region: r.GetRegion(), AccessKey: r.GetAccessKey()}
@@ -74,35 +74,35 @@ func (s *Server) PutBackupStore(ctx context.Context, r *pb.PutBackupStoreRequest
 	if store.AccessKey != api.RoleKey || r.GetSecretKey() != "" {
 		needed = append(needed, [2]string{"secret key", r.GetSecretKey()})
 	} else if v := s.cfg.Store.View(); v.Format() < state.FormatOrigins {
-		return nil, pb.Error(needsOrigins(v, "a bucket with a role"))
+		return nil, needsOrigins(v, "a bucket with a role")
 	}
 	for _, given := range needed {
 		if n := len(given[1]); n == 0 || n > usernameMax {
-			return nil, pb.Error(api.Errorf(api.CodeInvalid, "the %s of a bucket must have 1 to %d bytes, not %d", given[0],
-				usernameMax, n))
+			return nil, api.Errorf(api.CodeInvalid, "the %s of a bucket must have 1 to %d bytes, not %d", given[0],
+				usernameMax, n)
 		}
 	}
 	if err := s.secrets.SealStore(&store, r.GetSecretKey()); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	notes, err := s.cfg.Backups.CheckStore(ctx, &store)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "bucket",
 		state.PutBackupStore{Store: store}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if set, ok := s.cfg.Store.View().BackupStore(); ok {
 		store = *set
 	}
 	info := s.describeStore(ctx, s.cfg.Store.View(), &store)
 	info.Notes = notes
-	return document(info, nil)
+	return &info, nil
 }
 
 // RemoveBackupStore removes the bucket. From then on, only the servers store backups.
-func (s *Server) RemoveBackupStore(ctx context.Context, r *pb.RemoveBackupStoreRequest) (*pb.Empty, error) {
+func (s *Server) RemoveBackupStore(ctx context.Context, r *pb.RemoveBackupStoreRequest) error {
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "bucket", state.RemoveBackupStore{})
-	return done(err)
+	return err
 }

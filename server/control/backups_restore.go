@@ -35,11 +35,11 @@ func (s *Server) restorable(ctx context.Context, r *pb.RestoreBackupRequest) (*a
 
 // PrepareRestore starts a backup of the data that a restore would replace, if their database runs and no other backup
 // is in progress. It pushes out only backups of its own kind.
-func (s *Server) PrepareRestore(ctx context.Context, r *pb.RestoreBackupRequest) (*pb.Document, error) {
+func (s *Server) PrepareRestore(ctx context.Context, r *pb.RestoreBackupRequest) (*api.Backup, error) {
 	chosen, spec, err := s.restorable(ctx, r)
 	v := s.cfg.Store.View()
 	if err := cmp.Or(needGenerations(v), err); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	busy := slices.ContainsFunc(v.Backups(chosen.App, spec.Name),
 		func(b *api.Backup) bool { return b.Status == api.BackupRunning })
@@ -53,7 +53,7 @@ func (s *Server) PrepareRestore(ctx context.Context, r *pb.RestoreBackupRequest)
 		Image: imageName(v, chosen.App, spec), Before: chosen.ID,
 	}
 	_, err = s.propose(ctx, req, "backup", state.PutBackup{Backup: b})
-	return document(publicBackup(&b), err)
+	return publicBackup(&b), err
 }
 
 // serves reports whether a copy of a service is ready, on a generation of its volumes; 0 is any.
@@ -67,8 +67,8 @@ func serves(v *state.View, k api.ServiceKey, generation int32) bool {
 }
 
 // StartRestore starts to load a backup into a new generation of the volume of a resource.
-func (s *Server) StartRestore(ctx context.Context, r *pb.RestoreBackupRequest) (*pb.Document, error) {
-	return document(s.startRestore(ctx, r))
+func (s *Server) StartRestore(ctx context.Context, r *pb.RestoreBackupRequest) (*api.VolumeRecord, error) {
+	return s.startRestore(ctx, r)
 }
 
 func (s *Server) startRestore(ctx context.Context, r *pb.RestoreBackupRequest) (*api.VolumeRecord, error) {
@@ -97,22 +97,22 @@ func (s *Server) databaseRestore(
 }
 
 // RestoreBackup replaces the data of a resource with those of a backup, and waits until it runs with them.
-func (s *Server) RestoreBackup(ctx context.Context, r *pb.RestoreBackupRequest) (*pb.Empty, error) {
+func (s *Server) RestoreBackup(ctx context.Context, r *pb.RestoreBackupRequest) error {
 	if s.cfg.Store.View().Format() < state.FormatVolumes {
-		return done(s.restoreInPlace(ctx, r))
+		return s.restoreInPlace(ctx, r)
 	}
 	begun, err := s.startRestore(ctx, r)
 	if err != nil {
-		return done(err)
+		return err
 	}
 	into := begun.Restore.Into.Number
-	return done(s.follow(ctx, s.cfg.Store.View(), func(v *state.View) (bool, error) {
+	return s.follow(ctx, s.cfg.Store.View(), func(v *state.View) (bool, error) {
 		now, err := findVolume(v, begun.App, begun.ID)
 		if err != nil {
 			return false, err
 		}
 		return now.AwaitRestore(into, serves(v, now.Key(), into), s.cfg.Now())
-	}))
+	})
 }
 
 // savedWithin is how old the last backup of a resource may be when a restore replaces its data in place.

@@ -38,8 +38,8 @@ func TestARestoreNeedsAnotherBackup(t *testing.T) {
 		break
 	}
 	restore := func() error {
-		_, err := s.RestoreBackup(t.Context(), &pb.RestoreBackupRequest{App: "shop", Backup: "K1"})
-		return pb.FromError(err)
+		err := s.RestoreBackup(t.Context(), &pb.RestoreBackupRequest{App: "shop", Backup: "K1"})
+		return err
 	}
 	for i, id := range []api.BackupID{"K1", "K2"} {
 		b := api.Backup{ID: id, App: "shop", Resource: "database", Type: "postgres", Status: api.BackupRunning, Created: now.Add(-time.Minute)}

@@ -13,13 +13,13 @@ import (
 )
 
 // ListBalancers lists the TCP and UDP ports that lead to services of the apps that the caller may see, or of one app.
-func (s *Server) ListBalancers(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListBalancers(ctx context.Context, r *pb.AppRequest) ([]api.BalancerInfo, error) {
 	v, err := s.read(ctx)
 	if err == nil && r.GetApp() != "" {
 		_, err = s.findApp(ctx, v, r.GetApp())
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := []api.BalancerInfo{}
 	for _, b := range s.balancers(v) {
@@ -27,7 +27,7 @@ func (s *Server) ListBalancers(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 			list = append(list, b)
 		}
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // balancers lists all balancers of the route table, by port.

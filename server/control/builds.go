@@ -19,7 +19,7 @@ import (
 func (s *Server) HasSource(ctx context.Context, r *pb.HasSourceRequest) (*pb.HasSourceReply, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	reply := &pb.HasSourceReply{Present: s.cfg.Objects.Has(r.GetDigest())}
 	if r.GetPieces() {
@@ -37,21 +37,21 @@ func (s *Server) UploadSource(stream grpc.ClientStreamingServer[pb.UploadSourceR
 	ctx := stream.Context()
 	v, a, err := s.readApp(ctx, first.GetApp())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	source := &changedSource{recv: stream.Recv}
 	source.take(first)
 	if first.GetBase() != "" {
 		base, err := s.openBase(ctx, v, a.Name, first.GetBase())
 		if err != nil {
-			return pb.Error(err)
+			return err
 		}
 		defer base.Close()
 		source.base = base
 	}
 	digest, size, err := s.cfg.Objects.Put(ctx, source, s.cfg.SourceMax)
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	return stream.SendAndClose(&pb.UploadSourceReply{Digest: digest, Size: int64(size)})
 }
@@ -77,26 +77,26 @@ func (c *sourceChunks[M]) Read(p []byte) (int, error) {
 }
 
 // CreateBuild checks the manifest and stores a build. The steps of the leader do the rest.
-func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*pb.Document, error) {
+func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*api.BuildInfo, error) {
 	return s.createBuild(ctx, r, "", nil)
 }
 
 // createBuild is CreateBuild with more authors, and with an ID unless that is "".
 func (s *Server) createBuild(
 	ctx context.Context, r *pb.CreateBuildRequest, id api.BuildID, authors []string,
-) (*pb.Document, error) {
+) (*api.BuildInfo, error) {
 	req := s.request(ctx, r.GetRequestId())
 	v, build, err := s.checkBuild(ctx, r, cmp.Or(id, req.ids.Build()), nil)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
 	held, err := heldOf(v, r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if _, err := s.propose(ctx, req, "build", state.CreateBuild{Build: *build, Held: held}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.GetBuild(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(build.ID)})
 }
@@ -265,27 +265,27 @@ func (s *Server) checkSource(specs []api.ServiceSpec, source string) error {
 }
 
 // ListBuilds lists the builds of an app, newest first.
-func (s *Server) ListBuilds(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListBuilds(ctx context.Context, r *pb.AppRequest) ([]api.BuildInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	builds := []api.BuildInfo{}
 	for b := range v.Builds(a.Name) {
 		builds = append(builds, buildInfo(v, b))
 	}
-	return documents(builds, nil)
+	return builds, nil
 }
 
 // GetBuild describes one build; "" is the newest.
-func (s *Server) GetBuild(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) GetBuild(ctx context.Context, r *pb.ObjectRequest) (*api.BuildInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	b, err := findBuild(v, a, r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(buildInfo(v, b), nil)
 }

@@ -50,24 +50,24 @@ func (s *Server) ExportBuild(r *pb.ObjectRequest, stream grpc.ServerStreamingSer
 	ctx := stream.Context()
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	b, err := findBuild(v, a, r.GetId())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	if b.Status != api.BuildComplete {
-		return pb.Error(api.Errorf(api.CodeConflict, "build %s is %s; only a complete one can be exported", b.ID, b.Status))
+		return api.Errorf(api.CodeConflict, "build %s is %s; only a complete one can be exported", b.ID, b.Status)
 	}
 	if s.cfg.Images == nil {
-		return pb.Error(api.Errorf(api.CodeUnavailable, "this server has no images"))
+		return api.Errorf(api.CodeUnavailable, "this server has no images")
 	}
 	out := bufio.NewWriterSize(chunkWriter(func(b []byte) error { return stream.Send(&pb.BuildChunk{Data: b}) }),
 		chunkSize)
 	if err := s.writeBuild(ctx, b, out); err != nil {
-		return pb.Error(fmt.Errorf("export build %s: %w", b.ID, err))
+		return fmt.Errorf("export build %s: %w", b.ID, err)
 	}
-	return pb.Error(out.Flush())
+	return out.Flush()
 }
 
 // archived describes a build for its archive.
@@ -134,25 +134,25 @@ func (s *Server) ImportBuild(stream grpc.ClientStreamingServer[pb.ImportBuildReq
 	ctx := stream.Context()
 	_, a, err := s.readApp(ctx, first.GetApp())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	if s.cfg.Images == nil {
-		return pb.Error(api.Errorf(api.CodeUnavailable, "this server keeps no images"))
+		return api.Errorf(api.CodeUnavailable, "this server keeps no images")
 	}
 	found, images, err := s.readBuild(ctx, a.Name,
 		&sourceChunks[*pb.ImportBuildRequest]{recv: stream.Recv, rest: first.GetChunk()})
 	if err != nil {
-		return pb.Error(fmt.Errorf("import a build: %w", err))
+		return fmt.Errorf("import a build: %w", err)
 	}
 	id, err := s.createImported(ctx, a.Name, first.GetRequestId(), found, images)
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	build, err := s.GetBuild(ctx, &pb.ObjectRequest{App: string(a.Name), Id: string(id)})
 	if err != nil {
 		return err
 	}
-	return stream.SendAndClose(build)
+	return stream.SendAndClose(pb.Doc(build))
 }
 
 // createImported proposes the build of an archive whose images are in the registry.

@@ -81,7 +81,7 @@ func TestABuildThatIsTooLargeFailsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := s.CreateBuild(t.Context(), &pb.CreateBuildRequest{App: "shop", Manifest: tenTimes})
-	if err = pb.FromError(err); api.CodeOf(err) != api.CodeExhausted || !strings.Contains(err.Error(), `the release of app "shop"`) {
+	if api.CodeOf(err) != api.CodeExhausted || !strings.Contains(err.Error(), `the release of app "shop"`) {
 		t.Errorf("the build is refused with: %v", err)
 	}
 	var services []api.ServiceName

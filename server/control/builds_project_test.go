@@ -16,13 +16,12 @@ func TestAProjectWaitsForItsFormat(t *testing.T) {
 	}
 	for _, format := range []uint32{state.FormatProjects - 1, state.FormatProjects} {
 		r.apply(state.RaiseFormat{To: format})
-		doc, err := s.CreateBuild(t.Context(), &pb.CreateBuildRequest{
+		b, err := s.CreateBuild(t.Context(), &pb.CreateBuildRequest{
 			App: "api", Manifest: "services: {web: {image: web}}", Project: pb.Marshal(api.Project{Dir: "api"}),
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := pb.Unmarshal[api.BuildInfo](doc.GetJson())
 		if err != nil || (b.Project != nil) != (format == state.FormatProjects) {
 			t.Errorf("with format %d, the project is %+v: %v", format, b.Project, err)
 		}

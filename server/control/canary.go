@@ -14,17 +14,17 @@ import (
 const canaryEvery = time.Minute
 
 // ContinueDeployment lets the next share of the clients move to the new release.
-func (s *Server) ContinueDeployment(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
-	if _, err := s.changeApp(ctx, r.GetApp(), r.GetRequestId(),
+func (s *Server) ContinueDeployment(ctx context.Context, r *pb.AppRequest) (*api.Deployment, error) {
+	if err := s.changeApp(ctx, r.GetApp(), r.GetRequestId(),
 		state.ContinueCanary{App: api.AppName(r.GetApp())}); err != nil {
 		return nil, err
 	}
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	d, err := findDeployment(v, a, "")
-	return document(d, err)
+	return d, err
 }
 
 // canaries says what each canary of a deployment waits for.

@@ -20,14 +20,14 @@ import (
 const bundleMax = 256 << 10
 
 // ListCertificates lists the certificates for the domains of apps, and the domains that have none.
-func (s *Server) ListCertificates(ctx context.Context, _ *pb.ListCertificatesRequest) (*pb.Documents, error) {
+func (s *Server) ListCertificates(ctx context.Context, _ *pb.ListCertificatesRequest) ([]api.Certificate, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := certificatesIn(v, s.cfg.Now())
 	slices.SortFunc(list, func(a, b api.Certificate) int { return cmp.Compare(a.ID, b.ID) })
-	return documents(list, nil)
+	return list, nil
 }
 
 // certificatesIn lists the certificates, and the names that have none yet.
@@ -81,27 +81,27 @@ func certificateWaiting(v *state.View, now time.Time) []api.Certificate {
 }
 
 // PutCertificate stores a certificate from a file. It replaces the imported one with the same host names.
-func (s *Server) PutCertificate(ctx context.Context, r *pb.PutCertificateRequest) (*pb.Document, error) {
+func (s *Server) PutCertificate(ctx context.Context, r *pb.PutCertificateRequest) (*api.Certificate, error) {
 	if err := s.checkCertificates(); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if n := len(r.GetPem()); n > bundleMax {
-		return nil, pb.Error(api.Errorf(api.CodeExhausted,
-			"the file has %d bytes, the limit is %d; leave only the certificate, its chain and its key", n, bundleMax))
+		return nil, api.Errorf(api.CodeExhausted,
+			"the file has %d bytes, the limit is %d; leave only the certificate, its chain and its key", n, bundleMax)
 	}
 	b, err := bundle.Read(r.GetPem(), r.GetPassword(), s.cfg.Now())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record := state.Certificate{
 		ID: importedID(b.Hosts), Hosts: b.Hosts, Chain: b.Chain, Issuer: b.Issuer, From: b.From, Until: b.Until,
 	}
 	if err := s.secrets.SealCertificate(&record, b.Key); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", state.PutCertificate{Certificate: record})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(record.Info(), nil)
 }
@@ -118,33 +118,33 @@ func importedID(hosts []string) string {
 }
 
 // RemoveCertificate removes a certificate.
-func (s *Server) RemoveCertificate(ctx context.Context, r *pb.CertificateRequest) (*pb.Empty, error) {
+func (s *Server) RemoveCertificate(ctx context.Context, r *pb.CertificateRequest) error {
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", state.RemoveCertificate{ID: r.GetId()})
-	return done(err)
+	return err
 }
 
 // RenewCertificate makes the rack request a certificate at once.
-func (s *Server) RenewCertificate(ctx context.Context, r *pb.CertificateRequest) (*pb.Empty, error) {
+func (s *Server) RenewCertificate(ctx context.Context, r *pb.CertificateRequest) error {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	if _, ok := v.Certifier(); !ok {
-		return nil, pb.Error(errNoACMECA(api.CodeConflict))
+		return errNoACMECA(api.CodeConflict)
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", state.RenewCertificate{ID: r.GetId()})
-	return done(err)
+	return err
 }
 
 // UseCertificate makes the routers prefer a certificate for the domains of a service.
-func (s *Server) UseCertificate(ctx context.Context, r *pb.UseCertificateRequest) (*pb.Empty, error) {
+func (s *Server) UseCertificate(ctx context.Context, r *pb.UseCertificateRequest) error {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	_, spec, err := findService(v, a, r.GetService())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	c, known := v.Certificate(r.GetId())
 	hosts := slices.Clone(spec.Domains)
@@ -154,12 +154,12 @@ func (s *Server) UseCertificate(ctx context.Context, r *pb.UseCertificateRequest
 		}
 	}
 	if known && !slices.ContainsFunc(hosts, func(host string) bool { return certificates.Covers(c, host) }) {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "certificate %s is for %s, and service %s has other domains: %s",
-			c.ID, strings.Join(c.Hosts, ", "), spec.Name, cmp.Or(strings.Join(hosts, ", "), "none")))
+		return api.Errorf(api.CodeInvalid, "certificate %s is for %s, and service %s has other domains: %s",
+			c.ID, strings.Join(c.Hosts, ", "), spec.Name, cmp.Or(strings.Join(hosts, ", "), "none"))
 	}
 	use := state.UseCertificate{Key: api.ServiceKey{App: a.Name, Service: spec.Name}, ID: r.GetId()}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "certificate", use)
-	return done(err)
+	return err
 }
 
 // checkCertificates returns an error if the rack cannot store certificates yet.

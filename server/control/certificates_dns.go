@@ -20,37 +20,37 @@ const (
 )
 
 // ListDNSProviders lists the DNS providers with which the rack proves wildcards.
-func (s *Server) ListDNSProviders(ctx context.Context, _ *pb.ListDNSProvidersRequest) (*pb.Documents, error) {
+func (s *Server) ListDNSProviders(ctx context.Context, _ *pb.ListDNSProvidersRequest) ([]api.DNSProvider, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := []api.DNSProvider{}
 	for p := range v.DNSProviders() {
 		list = append(list, p.DNSProvider)
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // PutDNSProvider stores a DNS provider. It does not call it; the next request for a wildcard does.
-func (s *Server) PutDNSProvider(ctx context.Context, r *pb.PutDNSProviderRequest) (*pb.Document, error) {
+func (s *Server) PutDNSProvider(ctx context.Context, r *pb.PutDNSProviderRequest) (*api.DNSProvider, error) {
 	if err := s.checkCertificates(); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	variables, err := s.variables(ctx, r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	size := 0
 	for name, value := range variables {
 		size += len(name) + len(value)
 	}
 	if size > variablesMax || len(r.GetDomain()) > providerDomainsMax {
-		return nil, pb.Error(api.Errorf(api.CodeExhausted,
-			"a DNS provider has up to %d bytes of variables and %d domains", variablesMax, providerDomainsMax))
+		return nil, api.Errorf(api.CodeExhausted,
+			"a DNS provider has up to %d bytes of variables and %d domains", variablesMax, providerDomainsMax)
 	}
 	if err := s.cfg.CheckDNSProvider(r.GetName(), variables); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record := state.DNSProvider{DNSProvider: api.DNSProvider{
 		Name: r.GetName(), Variables: slices.Sorted(maps.Keys(variables)),
@@ -58,12 +58,12 @@ func (s *Server) PutDNSProvider(ctx context.Context, r *pb.PutDNSProviderRequest
 	for _, d := range r.GetDomain() {
 		d = strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(d, "*."), "."))
 		if err := manifest.CheckHost(d); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 		record.Domains = append(record.Domains, d)
 	}
 	if err := s.secrets.SealDNSProvider(&record, variables); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "DNS provider", state.PutDNSProvider{Provider: record})
 	return document(record.DNSProvider, err)
@@ -97,7 +97,7 @@ func (s *Server) variables(ctx context.Context, r *pb.PutDNSProviderRequest) (ma
 }
 
 // RemoveDNSProvider makes the rack forget a DNS provider.
-func (s *Server) RemoveDNSProvider(ctx context.Context, r *pb.RemoveDNSProviderRequest) (*pb.Empty, error) {
+func (s *Server) RemoveDNSProvider(ctx context.Context, r *pb.RemoveDNSProviderRequest) error {
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "DNS provider", state.RemoveDNSProvider{Name: r.GetName()})
-	return done(err)
+	return err
 }

@@ -33,14 +33,14 @@ func errNoACMECA(code api.Code) error {
 // GetCertificateAuthority describes the CA that signs certificates for the domains of apps.
 func (s *Server) GetCertificateAuthority(
 	ctx context.Context, _ *pb.GetCertificateAuthorityRequest,
-) (*pb.Document, error) {
+) (*api.CertificateAuthority, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	r, ok := v.Certifier()
 	if !ok {
-		return nil, pb.Error(errNoACMECA(api.CodeNotFound))
+		return nil, errNoACMECA(api.CodeNotFound)
 	}
 	return document(r.CertificateAuthority, nil)
 }
@@ -48,31 +48,31 @@ func (s *Server) GetCertificateAuthority(
 // PutCertificateAuthority sets the CA. It does not call it; the next request does.
 func (s *Server) PutCertificateAuthority(
 	ctx context.Context, r *pb.PutCertificateAuthorityRequest,
-) (*pb.Document, error) {
+) (*api.CertificateAuthority, error) {
 	if err := s.checkCertificates(); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	a, err := pb.Unmarshal[api.CertificateAuthority](r.GetAuthority())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if directory, ok := acmeDirectories[a.Directory]; ok {
 		a.Directory = directory
 	}
 	if err := checkACMECA(&a); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record, err := s.certifier(v, a, r.GetKey())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "authority", state.PutCertifier{Certifier: record})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.GetCertificateAuthority(ctx, nil)
 }
@@ -144,10 +144,10 @@ func checkRoots(text string) error {
 // RemoveCertificateAuthority ends the requests for certificates.
 func (s *Server) RemoveCertificateAuthority(
 	ctx context.Context, r *pb.RemoveCertificateAuthorityRequest,
-) (*pb.Empty, error) {
+) error {
 	if _, err := s.GetCertificateAuthority(ctx, nil); err != nil {
-		return nil, err
+		return err
 	}
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "authority", state.RemoveCertifier{})
-	return done(err)
+	return err
 }

@@ -19,15 +19,16 @@ const silenceMax = 30 * 24 * time.Hour
 
 // ListChannels lists the channels and silences that the caller may see: those of one app, or all. The channels of the
 // rack are for admins.
-func (s *Server) ListChannels(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) ListChannels(ctx context.Context, r *pb.AppRequest) (*api.Channels, error) {
 	v, err := s.readFor(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	asked, out := api.AppName(r.GetApp()), api.Channels{Channels: []api.Channel{}, Silences: []api.Silence{}}
 	shown := func(app api.AppName) bool { return (asked == "" || app == asked) && s.cfg.Callers.Visible(ctx, app) }
 	for c := range v.Channels() {
-		if shown(c.App) && (c.App != "" || s.cfg.Callers.IsAdmin(ctx)) {
+		if c.Team != "" && asked == "" && s.checkMember(ctx, v, c.Team) == nil ||
+			c.Team == "" && shown(c.App) && (c.App != "" || s.cfg.Callers.IsAdmin(ctx)) {
 			out.Channels = append(out.Channels, c.Channel)
 		}
 	}
@@ -37,7 +38,7 @@ func (s *Server) ListChannels(ctx context.Context, r *pb.AppRequest) (*pb.Docume
 			out.Silences = append(out.Silences, *one)
 		}
 	}
-	return document(out, nil)
+	return &out, nil
 }
 
 // readFor returns a view, after checking that an app exists in it. "" stands for the rack.
@@ -50,18 +51,18 @@ func (s *Server) readFor(ctx context.Context, app string) (*state.View, error) {
 }
 
 // PutChannel stores a channel. It sends nothing.
-func (s *Server) PutChannel(ctx context.Context, r *pb.PutChannelRequest) (*pb.Document, error) {
+func (s *Server) PutChannel(ctx context.Context, r *pb.PutChannelRequest) (*api.Channel, error) {
 	v, err := s.readFor(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record, err := s.newChannel(ctx, v, r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	res, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "channel", state.PutChannel{Channel: record})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record.Name = res.Value // that of the first time, if the call is repeated
 	if stored, ok := s.cfg.Store.View().Channel(record.ChannelKey); ok {
@@ -80,14 +81,14 @@ func (s *Server) newChannel(ctx context.Context, v *state.View, r *pb.PutChannel
 	if err != nil {
 		return c, err
 	}
-	c.ChannelKey = api.ChannelKey{App: api.AppName(r.GetApp()), Name: r.GetName()}
+	c.ChannelKey = api.ChannelKey{App: api.AppName(r.GetApp()), Name: r.GetName(), Team: api.TeamName(r.GetTeam())}
 	c.Kind, c.To, c.Deployments, c.Trusted = to.Kind, to.String(), r.GetDeployments(), s.cfg.Callers.IsAdmin(ctx)
 	if c.Name == "" {
-		c.Name = freeChannelName(v, c.App, c.Kind)
+		c.Name = freeChannelName(v, c.ChannelKey, c.Kind)
 	}
 	switch {
-	case c.Kind == api.ChannelHeartbeat && c.App != "":
-		return c, api.Errorf(api.CodeInvalid, "a heartbeat tells of the rack, not of an app; add it without -a")
+	case c.Kind == api.ChannelHeartbeat && c.Owner() != "":
+		return c, api.Errorf(api.CodeInvalid, "a heartbeat tells of the rack, not of an app; add it without -a or --team")
 	case c.Deployments && (c.Kind == api.ChannelHeartbeat || c.Kind == api.ChannelPagerDuty):
 		return c, api.Errorf(api.CodeInvalid,
 			"a channel of the kind %s is not told of deployments; add another channel for them", c.Kind)
@@ -100,18 +101,32 @@ func (s *Server) newChannel(ctx context.Context, v *state.View, r *pb.PutChannel
 }
 
 // freeChannelName returns a name for a channel without one: its kind, with a number if that is taken.
-func freeChannelName(v *state.View, app api.AppName, kind api.ChannelKind) string {
-	name := string(kind)
+func freeChannelName(v *state.View, k api.ChannelKey, kind api.ChannelKind) string {
+	k.Name = string(kind)
 	for n := 2; ; n++ {
-		if _, taken := v.Channel(api.ChannelKey{App: app, Name: name}); !taken {
-			return name
+		if _, taken := v.Channel(k); !taken {
+			return k.Name
 		}
-		name = fmt.Sprintf("%s-%d", kind, n)
+		k.Name = fmt.Sprintf("%s-%d", kind, n)
 	}
+}
+
+// checkOwner returns an error if a channel is that of a team, and the caller is no member. The guard checks apps.
+func (s *Server) checkOwner(ctx context.Context, v *state.View, k api.ChannelKey) error {
+	switch {
+	case k.Team == "":
+		return nil
+	case k.App != "":
+		return api.Errorf(api.CodeInvalid, "a channel is that of an app or of a team; name only one of them")
+	}
+	return s.checkMember(ctx, v, k.Team)
 }
 
 // mayChangeChannel returns an error if an admin has added a channel, and the caller is none.
 func (s *Server) mayChangeChannel(ctx context.Context, v *state.View, k api.ChannelKey) error {
+	if err := s.checkOwner(ctx, v, k); err != nil {
+		return err
+	}
 	if c, ok := v.Channel(k); ok && c.Trusted && !s.cfg.Callers.IsAdmin(ctx) {
 		return api.Errorf(api.CodeDenied,
 			"an admin has added channel %s, so only an admin can change or remove it; add one under another name", k.Name)
@@ -120,11 +135,11 @@ func (s *Server) mayChangeChannel(ctx context.Context, v *state.View, k api.Chan
 }
 
 func channelOf(r *pb.ChannelRequest) api.ChannelKey {
-	return api.ChannelKey{App: api.AppName(r.GetApp()), Name: r.GetName()}
+	return api.ChannelKey{App: api.AppName(r.GetApp()), Name: r.GetName(), Team: api.TeamName(r.GetTeam())}
 }
 
 // RemoveChannel removes a channel, with the messages that wait for it.
-func (s *Server) RemoveChannel(ctx context.Context, r *pb.ChannelRequest) (*pb.Empty, error) {
+func (s *Server) RemoveChannel(ctx context.Context, r *pb.ChannelRequest) error {
 	v, err := s.readFor(ctx, r.GetApp())
 	if err == nil {
 		err = s.mayChangeChannel(ctx, v, channelOf(r))
@@ -132,32 +147,35 @@ func (s *Server) RemoveChannel(ctx context.Context, r *pb.ChannelRequest) (*pb.E
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "channel", state.RemoveChannel{Channel: channelOf(r)})
 	}
-	return done(err)
+	return err
 }
 
 // TestChannel sends a message to a channel.
-func (s *Server) TestChannel(ctx context.Context, r *pb.ChannelRequest) (*pb.Empty, error) {
+func (s *Server) TestChannel(ctx context.Context, r *pb.ChannelRequest) error {
 	v, err := s.readFor(ctx, r.GetApp())
+	if err == nil {
+		err = s.checkOwner(ctx, v, channelOf(r))
+	}
 	if err != nil {
-		return done(err)
+		return err
 	}
 	c, missing := v.FindChannel(channelOf(r))
 	if missing != nil {
-		return done(missing)
+		return missing
 	}
 	if err := s.cfg.TestChannel(ctx, c, s.cfg.Callers.Actor(ctx)); err != nil {
 		// Clients would repeat a call that is unavailable.
-		return done(api.Errorf(api.CodeConflict, "channel %s has not taken the message: %s", c.Name, err.Error()))
+		return api.Errorf(api.CodeConflict, "channel %s has not taken the message: %s", c.Name, err.Error())
 	}
-	return done(nil)
+	return nil
 }
 
 // Silence holds back messages about troubles for a while, or ends that.
-func (s *Server) Silence(ctx context.Context, r *pb.SilenceRequest) (*pb.Document, error) {
+func (s *Server) Silence(ctx context.Context, r *pb.SilenceRequest) (*api.Silence, error) {
 	silence := api.Silence{App: api.AppName(r.GetApp()), Trouble: r.GetTrouble()}
 	length := time.Duration(r.GetLength())
 	if length < 0 || length > silenceMax {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "a silence can last 30 days at most; choose a shorter time"))
+		return nil, api.Errorf(api.CodeInvalid, "a silence can last 30 days at most; choose a shorter time")
 	}
 	if length > 0 {
 		silence.Until = s.cfg.Now().Add(length).UTC()

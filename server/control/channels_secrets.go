@@ -12,12 +12,12 @@ import (
 
 // Channel opens the target of a channel.
 func (s *Secrets) Channel(c *state.Channel) (api.ChannelTarget, error) {
-	return open[api.ChannelTarget](s.keyring, c.Sealed, "channel/"+string(c.App)+"/"+c.Name)
+	return open[api.ChannelTarget](s.keyring, c.Sealed, "channel/"+c.Owner()+"/"+c.Name)
 }
 
 // SealChannel sets the target of a channel.
 func (s *Secrets) SealChannel(c *state.Channel, target api.ChannelTarget) (err error) {
-	c.Sealed, err = seal(s.keyring, target, "channel/"+string(c.App)+"/"+c.Name)
+	c.Sealed, err = seal(s.keyring, target, "channel/"+c.Owner()+"/"+c.Name)
 	return err
 }
 

@@ -121,10 +121,11 @@ type Agents interface {
 type Callers interface {
 	// Actor is the name that commands are recorded under.
 	Actor(ctx context.Context) string
-	// Visible reports whether the caller may see the app.
+	// Needs is the role that the call needs. Visible reports whether the caller has that for the app.
+	Needs(ctx context.Context) string
 	Visible(ctx context.Context, app api.AppName) bool
-	// CanExec reports whether the caller may run commands in processes, and so see their environment.
-	CanExec(ctx context.Context) bool
+	// CanExec reports whether the caller may run commands in the processes of an app, and so see their environment.
+	CanExec(ctx context.Context, app api.AppName) bool
 	// IsAdmin reports whether the caller may change the rack.
 	IsAdmin(ctx context.Context) bool
 	// Pass returns the IDs of the caller's token and of its pass for the console; "" if it has none. A link is a pass that

@@ -119,7 +119,7 @@ func env(t *testing.T, s *control.Server) map[string]string {
 
 func set(s *control.Server, ctx context.Context, name, value, ifRelease string) error {
 	_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: "shop", Set: map[string]string{name: value}, IfRelease: ifRelease})
-	return pb.FromError(err)
+	return err
 }
 
 // TestNoChangeOfTheEnvironmentIsLost: if several clients change the environment at the same time, it has all their
@@ -239,7 +239,7 @@ func TestAPromotionIsJudgedByWhatIsActive(t *testing.T) {
 		r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: "D2", Status: api.DeploySucceeded}})
 	})
 	_, err := s.Promote(t.Context(), &pb.ObjectRequest{App: "shop", Id: "R1"})
-	if err = pb.FromError(err); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "older than the active release R2") {
+	if api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "older than the active release R2") {
 		t.Errorf("R1 was promoted over R2: %v", err)
 	}
 	if _, err := s.Promote(t.Context(), &pb.ObjectRequest{App: "shop", Id: "R2"}); err != nil {

@@ -3,6 +3,7 @@ package control
 import (
 	"bytes"
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
 
@@ -13,26 +14,22 @@ import (
 )
 
 // ListDeployments lists the deployments of an app, newest first.
-func (s *Server) ListDeployments(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListDeployments(ctx context.Context, r *pb.AppRequest) ([]api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	deployments := []*api.Deployment{}
-	for d := range v.Deployments(a.Name) {
-		deployments = append(deployments, d)
-	}
-	return documents(deployments, nil)
+	return copiesOf(slices.Collect(v.Deployments(a.Name))), nil
 }
 
 // GetDeployment describes one deployment; "" is the newest.
-func (s *Server) GetDeployment(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) GetDeployment(ctx context.Context, r *pb.ObjectRequest) (*api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	d, err := findDeployment(v, a, r.GetId())
-	return document(d, err)
+	return d, err
 }
 
 // findDeployment returns a deployment of an app; "" is the newest.
@@ -59,11 +56,11 @@ func (s *Server) WatchDeployment(r *pb.ObjectRequest, stream grpc.ServerStreamin
 	ctx := stream.Context()
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	d, err := findDeployment(v, a, r.GetId())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	var last []byte
 	err = s.watchCanaries(ctx, v, d.ID, func(v *state.View) (bool, error) {
@@ -83,7 +80,7 @@ func (s *Server) WatchDeployment(r *pb.ObjectRequest, stream grpc.ServerStreamin
 		}
 		return !now.Status.Ended(), nil
 	})
-	return pb.Error(err)
+	return err
 }
 
 // deploymentUpdate returns the current state of a deployment: itself, the services of its release, and the processes
@@ -122,24 +119,24 @@ func (s *Server) deploymentUpdate(v *state.View, d *api.Deployment) (api.Deploym
 
 // CancelDeployment asks the deployment in progress to roll back. If there is none, it cancels the build that would
 // lead to one, and the answer has no deployment ID.
-func (s *Server) CancelDeployment(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) CancelDeployment(ctx context.Context, r *pb.AppRequest) (*api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if d, ok := v.Deployment(a.Deployment); !ok || d.Status.Ended() {
 		if cancelled, ok, err := s.cancelBuild(ctx, v, a, s.request(ctx, r.GetRequestId())); ok ||
 			err != nil {
-			return document(cancelled, err)
+			return cancelled, err
 		}
 	}
-	if _, err := s.changeApp(ctx, r.GetApp(), r.GetRequestId(),
+	if err := s.changeApp(ctx, r.GetApp(), r.GetRequestId(),
 		state.CancelDeployment{App: api.AppName(r.GetApp())}); err != nil {
 		return nil, err
 	}
 	if v, a, err = s.readApp(ctx, r.GetApp()); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	d, err := findDeployment(v, a, "")
-	return document(d, err)
+	return d, err
 }

@@ -19,9 +19,9 @@ import (
 
 // ListDomains lists the host names of the apps that the caller may see, and those that such an app waits for. If an
 // app is named, it lists only those of this app.
-func (s *Server) ListDomains(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListDomains(ctx context.Context, r *pb.AppRequest) ([]api.Domain, error) {
 	_, list, err := s.domainsOf(ctx, r)
-	return documents(list, err)
+	return list, err
 }
 
 // domainsOf returns the list of ListDomains, and the state that it is from.
@@ -200,22 +200,37 @@ func hostTaken(host string) error {
 		"host %s belongs to an app that your token cannot access; ask an admin of the rack to move it", host)
 }
 
+// checkVisitors returns an error if a host would leave an app with gates for another one, or with "" for none. Its
+// visitors could then get code that has not passed them. Whoever could remove the gates may do it.
+func (s *Server) checkVisitors(ctx context.Context, v *state.View, to api.AppName, host string) error {
+	owner, _ := v.OtherOwner(to, host)
+	a, ok := v.App(owner)
+	if ok && state.Gated(a, s.cfg.Now()) && !s.cfg.Callers.IsAdmin(ctx) && s.roleIn(ctx, v, a) != api.RoleTeamAdmin {
+		return api.Errorf(api.CodeDenied, "the gates of app %s guard the visitors of %s; ask an admin to take the name "+
+			"from it, see: slipway pipeline -a %[1]s", a.Name, host)
+	}
+	return nil
+}
+
 // MoveDomain moves a host name to another app. The caller must have access to both.
-func (s *Server) MoveDomain(ctx context.Context, r *pb.MoveDomainRequest) (*pb.Document, error) {
+func (s *Server) MoveDomain(ctx context.Context, r *pb.MoveDomainRequest) (*api.Domain, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	host, problem := hostname.Parse(r.GetHost())
 	if problem != nil {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "%q is not a host name: %w", r.GetHost(), problem))
+		return nil, api.Errorf(api.CodeInvalid, "%q is not a host name: %w", r.GetHost(), problem)
 	}
 	if owner, _ := v.OtherOwner(a.Name, host); owner != "" && !s.cfg.Callers.Visible(ctx, owner) {
-		return nil, pb.Error(hostTaken(host))
+		return nil, hostTaken(host)
+	}
+	if err := s.checkVisitors(ctx, v, a.Name, host); err != nil {
+		return nil, err
 	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "domain",
 		state.MoveHost{Host: host, App: a.Name}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(domain(s.cfg.Store.View(), host), nil)
 }
@@ -231,10 +246,10 @@ const (
 
 // CheckDomains is like ListDomains, and looks up where each host name leads. An admin who asks for all apps also gets
 // the names without an app that still lead to the rack: whoever deploys them next would get their visitors.
-func (s *Server) CheckDomains(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) CheckDomains(ctx context.Context, r *pb.AppRequest) ([]api.Domain, error) {
 	v, list, err := s.domainsOf(ctx, r)
 	if err != nil || s.cfg.Resolver == nil {
-		return documents(list, err)
+		return list, err
 	}
 	owned := len(list)
 	if r.GetApp() == "" && s.cfg.Callers.IsAdmin(ctx) {
@@ -242,7 +257,7 @@ func (s *Server) CheckDomains(ctx context.Context, r *pb.AppRequest) (*pb.Docume
 	}
 	s.inspect(ctx, v, list)
 	left := slices.DeleteFunc(slices.Clone(list[owned:]), func(d api.Domain) bool { return !d.DNS.Here })
-	return documents(append(list[:owned:owned], left...), nil)
+	return append(list[:owned:owned], left...), nil
 }
 
 // inspect fills in where each name leads, and its certificate: its own, or that of a wildcard if that lasts longer.

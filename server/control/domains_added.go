@@ -11,43 +11,48 @@ import (
 )
 
 // AddDomains lets a service answer at more host names, without a release.
-func (s *Server) AddDomains(ctx context.Context, r *pb.DomainsRequest) (*pb.Documents, error) {
+func (s *Server) AddDomains(ctx context.Context, r *pb.DomainsRequest) ([]api.Domain, error) {
 	v, a, hosts, err := s.readDomains(ctx, r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	service, err := serviceForDomains(v, a, r.GetService())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if c := v.FirstConflict(a.Name, hosts); c != nil && !s.cfg.Callers.Visible(ctx, c.Owner) {
-		return nil, pb.Error(hostTaken(c.Host))
+		return nil, hostTaken(c.Host)
 	}
 	add := state.AddDomains{Key: api.ServiceKey{App: a.Name, Service: service}, Hosts: hosts}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "domains", add); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.FindDomains(ctx, r)
 }
 
 // RemoveDomains removes host names that were added.
-func (s *Server) RemoveDomains(ctx context.Context, r *pb.DomainsRequest) (*pb.Empty, error) {
-	_, a, hosts, err := s.readDomains(ctx, r)
+func (s *Server) RemoveDomains(ctx context.Context, r *pb.DomainsRequest) error {
+	v, a, hosts, err := s.readDomains(ctx, r)
+	for _, host := range hosts {
+		if err == nil && v.Host(host).App == a.Name {
+			err = s.checkVisitors(ctx, v, "", host)
+		}
+	}
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "domains", state.RemoveDomains{App: a.Name, Hosts: hosts})
 	}
-	return done(err)
+	return err
 }
 
 // FindDomains is like CheckDomains, for some host names.
-func (s *Server) FindDomains(ctx context.Context, r *pb.DomainsRequest) (*pb.Documents, error) {
+func (s *Server) FindDomains(ctx context.Context, r *pb.DomainsRequest) ([]api.Domain, error) {
 	hosts, err := parseHosts(r.GetHosts())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	v, all, err := s.domainsOf(ctx, &pb.AppRequest{App: r.GetApp()})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	at := make(map[string]int, len(all))
 	for i := range all {
@@ -57,14 +62,14 @@ func (s *Server) FindDomains(ctx context.Context, r *pb.DomainsRequest) (*pb.Doc
 	for _, host := range hosts {
 		i, ok := at[host]
 		if !ok {
-			return nil, pb.Error(api.NotFoundSee("host", host, nil, "slipway domains"))
+			return nil, api.NotFoundSee("host", host, nil, "slipway domains")
 		}
 		list = append(list, all[i])
 	}
 	if s.cfg.Resolver != nil {
 		s.inspect(ctx, v, list)
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // readDomains returns the app and the host names of a change.

@@ -19,10 +19,10 @@ import (
 const ttlDefault, ttlMax = time.Minute, time.Hour
 
 // GetEdge returns the floating addresses, and the DNS names that follow the routers.
-func (s *Server) GetEdge(ctx context.Context, _ *pb.GetEdgeRequest) (*pb.Document, error) {
+func (s *Server) GetEdge(ctx context.Context, _ *pb.GetEdgeRequest) (*api.Edge, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	e := api.Edge{Floating: []api.FloatingStatus{}, Names: []api.DNSName{}}
 	for f := range v.AllFloating() {
@@ -31,20 +31,20 @@ func (s *Server) GetEdge(ctx context.Context, _ *pb.GetEdgeRequest) (*pb.Documen
 	for name := range v.DNSNames() {
 		e.Names = append(e.Names, *name)
 	}
-	return document(e, nil)
+	return &e, nil
 }
 
 // PutAddress stores a floating address or a DNS name.
-func (s *Server) PutAddress(ctx context.Context, r *pb.PutAddressRequest) (*pb.Empty, error) {
+func (s *Server) PutAddress(ctx context.Context, r *pb.PutAddressRequest) error {
 	v, err := s.read(ctx)
 	if err != nil {
-		return done(err)
+		return err
 	}
 	cmd, err := addressCommand(v, r)
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "address", cmd)
 	}
-	return done(err)
+	return err
 }
 
 // addressCommand checks a request for a floating address or a DNS name, and returns its command.
@@ -97,8 +97,8 @@ func storedAddress(text string) (stored string, isIP bool) {
 }
 
 // RemoveAddress removes a floating address or a DNS name.
-func (s *Server) RemoveAddress(ctx context.Context, r *pb.RemoveAddressRequest) (*pb.Empty, error) {
+func (s *Server) RemoveAddress(ctx context.Context, r *pb.RemoveAddressRequest) error {
 	address, _ := storedAddress(r.GetAddress())
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "address", state.RemoveAddress{Address: address})
-	return done(err)
+	return err
 }

@@ -13,19 +13,19 @@ import (
 )
 
 // GetEncryption returns the state of the encrypted network.
-func (s *Server) GetEncryption(ctx context.Context, _ *pb.GetRackRequest) (*pb.Document, error) {
+func (s *Server) GetEncryption(ctx context.Context, _ *pb.GetRackRequest) (*api.Encryption, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.encryption(v), nil)
 }
 
 // SetEncryption begins to switch the encryption between nodes on or off.
-func (s *Server) SetEncryption(ctx context.Context, r *pb.SetEncryptionRequest) (*pb.Document, error) {
+func (s *Server) SetEncryption(ctx context.Context, r *pb.SetEncryptionRequest) (*api.Encryption, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if v.Format() < state.FormatEncryption {
 		if !r.GetOn() {
@@ -33,13 +33,13 @@ func (s *Server) SetEncryption(ctx context.Context, r *pb.SetEncryptionRequest) 
 		}
 		u, err := s.upgrade(v)
 		if err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "encryption has to wait for the end of the upgrade; %s", u.Next))
+		return nil, api.Errorf(api.CodeConflict, "encryption has to wait for the end of the upgrade; %s", u.Next)
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "encryption", state.SetEncryption{On: r.GetOn()})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.encryption(s.cfg.Store.View()), nil)
 }

@@ -25,21 +25,21 @@ var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if _, any := newestRelease(v, a.Name); !any && r.GetId() == "" {
 		return &pb.EnvReply{}, nil
 	}
 	release, err := findRelease(v, a, r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	env, err := s.releaseEnv(release)
 	if err == nil {
 		err = s.noteRead(ctx, v, release)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return &pb.EnvReply{Env: env, Release: string(release.ID)}, nil
 }
@@ -47,14 +47,14 @@ func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply,
 // SetEnv creates a release with a changed environment, or with another build. For what it is based on, see envPlan.
 // If nothing would change, it creates no release and returns the existing one. If another release is created at the
 // same time, SetEnv tries again from that one, or fails if the caller named the release that it must be based on.
-func (s *Server) SetEnv(ctx context.Context, r *pb.SetEnvRequest) (*pb.Document, error) {
+func (s *Server) SetEnv(ctx context.Context, r *pb.SetEnvRequest) (*api.ReleaseInfo, error) {
 	req := s.request(ctx, r.GetRequestId())
 	id := req.ids.Release()
 	if err := s.readReferences(ctx, r, req); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if err := s.readStores(ctx, r, req); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	var info api.ReleaseInfo
 	err := s.retryConflicts(ctx, func(try string) (overtaken bool, err error) {

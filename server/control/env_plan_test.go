@@ -63,11 +63,7 @@ func (h *appModel) build(t testingT, promote bool) {
 // set changes a variable, and promotes the new release if promote is set.
 func (h *appModel) set(t testingT, r *pb.SetEnvRequest, promote bool) *api.Release {
 	r.App = "shop"
-	doc, err := h.s.SetEnv(context.Background(), r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	info, err := pb.Unmarshal[api.ReleaseInfo](doc.GetJson())
+	info, err := h.s.SetEnv(context.Background(), r)
 	if err != nil {
 		t.Fatal(err)
 	}

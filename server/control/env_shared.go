@@ -86,10 +86,10 @@ func sharedFor(v *state.View, a *api.App, name, reference string) (*state.Shared
 }
 
 // ListSharedVariables lists the shared values that the caller's apps can use, without telling them.
-func (s *Server) ListSharedVariables(ctx context.Context, _ *pb.SharedVariableRequest) (*pb.Documents, error) {
+func (s *Server) ListSharedVariables(ctx context.Context, _ *pb.SharedVariableRequest) ([]api.SharedVariable, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	t, limited := s.limitedToken(ctx, v)
 	all, failed := []api.SharedVariable{}, v.SharedTurn().Failed
@@ -118,11 +118,11 @@ func (s *Server) ListSharedVariables(ctx context.Context, _ *pb.SharedVariableRe
 			all = append(all, info)
 		}
 	}
-	return documents(all, nil)
+	return all, nil
 }
 
 // PutSharedVariable sets a shared variable. runShared brings it to the apps.
-func (s *Server) PutSharedVariable(ctx context.Context, r *pb.SharedVariableRequest) (*pb.Empty, error) {
+func (s *Server) PutSharedVariable(ctx context.Context, r *pb.SharedVariableRequest) error {
 	k, err := s.sharedKey(ctx, r)
 	if err == nil {
 		_, err = changedEnv(nil, &pb.SetEnvRequest{Set: map[string]string{r.GetName(): r.GetValue()}})
@@ -131,22 +131,22 @@ func (s *Server) PutSharedVariable(ctx context.Context, r *pb.SharedVariableRequ
 		err = api.Errorf(api.CodeInvalid, "%s: a shared variable cannot be a reference; give that to the apps", r.GetName())
 	}
 	if err != nil {
-		return done(err)
+		return err
 	}
 	cmd, err := s.secrets.putShared(k, r.GetValue())
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "shared", cmd)
 	}
-	return done(err)
+	return err
 }
 
 // RemoveSharedVariable removes a shared variable that no app uses.
-func (s *Server) RemoveSharedVariable(ctx context.Context, r *pb.SharedVariableRequest) (*pb.Empty, error) {
+func (s *Server) RemoveSharedVariable(ctx context.Context, r *pb.SharedVariableRequest) error {
 	k, err := s.sharedKey(ctx, r)
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "shared", state.RemoveShared{SharedKey: k})
 	}
-	return done(err)
+	return err
 }
 
 // sharedKey returns the variable that a request names, if the caller may change it.
@@ -156,14 +156,11 @@ func (s *Server) sharedKey(ctx context.Context, r *pb.SharedVariableRequest) (st
 	if err != nil {
 		return k, err
 	}
-	switch t, limited := s.limitedToken(ctx, v); {
-	case k.Team == "" && !s.cfg.Callers.IsAdmin(ctx):
+	if k.Team == "" && !s.cfg.Callers.IsAdmin(ctx) {
 		return k, api.Errorf(api.CodeDenied, "only an admin changes the variables of the whole rack; name your team with "+
 			"--team, see: slipway teams")
-	case limited && !slices.Contains(t.Teams, k.Team):
-		return k, api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway teams", t.Name, k.Team)
 	}
-	return k, needFormat(v, state.FormatHeld)
+	return k, cmp.Or(s.checkMember(ctx, v, k.Team), needFormat(v, state.FormatHeld))
 }
 
 // runShared brings new shared values to their apps, and follows those in secret stores, until ctx ends.

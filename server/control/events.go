@@ -21,20 +21,20 @@ func (s *Server) Events(r *pb.EventsRequest, stream grpc.ServerStreamingServer[p
 	ctx := stream.Context()
 	if r.GetApp() != "" {
 		if _, _, err := s.readApp(ctx, r.GetApp()); err != nil {
-			return pb.Error(err)
+			return err
 		}
 	}
 	send := func(e *api.Event) error { return stream.Send(pb.Doc(e)) }
 	if r.GetPast() {
 		v, err := s.read(ctx)
 		if err != nil {
-			return pb.Error(err)
+			return err
 		}
 		return eachEvent(s.past(ctx, v, r), send)
 	}
 	// A replica that is catching up would send old events, and faster than anybody can read.
 	if _, err := s.read(ctx); err != nil {
-		return pb.Error(err)
+		return err
 	}
 	v, updates := s.cfg.Store.Subscribe(ctx)
 	if err := eachEvent(s.past(ctx, v, r), send); err != nil {
@@ -54,7 +54,7 @@ func (s *Server) Events(r *pb.EventsRequest, stream grpc.ServerStreamingServer[p
 			}
 		}
 	}
-	return pb.Error(context.Cause(ctx))
+	return context.Cause(ctx)
 }
 
 // eventsLost describes the events that an update does not have. It returns "" if the update has all.

@@ -120,28 +120,28 @@ func (s *Server) inspector(v *state.View) *Inspector {
 }
 
 // Explain returns where copies of a service can run, and why they cannot run elsewhere.
-func (s *Server) Explain(ctx context.Context, r *pb.ServiceRequest) (*pb.Document, error) {
+func (s *Server) Explain(ctx context.Context, r *pb.ServiceRequest) (*api.Explanation, error) {
 	v, _, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.inspector(v).Explain(r.GetApp(), r.GetService()))
 }
 
 // WhyNot lists all reasons why a copy of a service cannot run on a node.
-func (s *Server) WhyNot(ctx context.Context, r *pb.WhyNotRequest) (*pb.Document, error) {
+func (s *Server) WhyNot(ctx context.Context, r *pb.WhyNotRequest) (*api.WhyNot, error) {
 	v, _, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.inspector(v).WhyNot(r.GetApp(), r.GetService(), r.GetNode()))
 }
 
 // Capacity describes the room of every pool.
-func (s *Server) Capacity(ctx context.Context, _ *pb.CapacityRequest) (*pb.Documents, error) {
+func (s *Server) Capacity(ctx context.Context, _ *pb.CapacityRequest) ([]api.Capacity, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return documents(s.inspector(v).Capacity(), nil)
+	return s.inspector(v).Capacity(), nil
 }

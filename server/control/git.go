@@ -20,10 +20,10 @@ import (
 )
 
 // ListGit describes the connection of an app, or all that the caller may see.
-func (s *Server) ListGit(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListGit(ctx context.Context, r *pb.AppRequest) ([]api.GitInfo, error) {
 	v, err := s.readFor(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	all := []api.GitInfo{}
 	for g := range v.GitConnections() {
@@ -32,7 +32,7 @@ func (s *Server) ListGit(ctx context.Context, r *pb.AppRequest) (*pb.Documents, 
 			all = append(all, gitInfo(v, g, r.GetApp() != ""))
 		}
 	}
-	return documents(all, nil)
+	return all, nil
 }
 
 // gitInfo describes a connection. Unless it is whole, it has only the last run of its branch.
@@ -58,7 +58,7 @@ func gitInfo(v *state.View, g *state.GitConnection, whole bool) api.GitInfo {
 }
 
 // ConnectGit lets an app follow a branch. The leader's loop does the rest.
-func (s *Server) ConnectGit(ctx context.Context, r *pb.ConnectGitRequest) (*pb.Document, error) {
+func (s *Server) ConnectGit(ctx context.Context, r *pb.ConnectGitRequest) (*api.GitInfo, error) {
 	return document(s.connectGit(ctx, r))
 }
 
@@ -76,7 +76,7 @@ func (s *Server) connectGit(ctx context.Context, r *pb.ConnectGitRequest) (info 
 	if g, err := v.Connected(a.Name); err == nil && g.Host == h.Name && strings.EqualFold(g.Repository, set.Repository) {
 		id = g.RepositoryID // the app may read that one already
 	}
-	denied := func(name string) bool { return id == 0 && !s.cfg.Callers.IsAdmin(ctx) && !mayConnect(h, name, a) }
+	denied := func(name string) bool { return id == 0 && !s.cfg.Callers.IsAdmin(ctx) && !h.Allows(name, a) }
 	which := string(a.Name)
 	if a.Team != "" {
 		which = "team:" + string(a.Team)
@@ -146,11 +146,11 @@ func checkGitSettings(set *api.GitSettings) error {
 			return api.Errorf(api.CodeInvalid, "%.100q is not a path inside the repository, such as services/web", name)
 		}
 	}
-	set.Wait = set.Wait || len(set.Checks) > 0
-	if len(strings.Join(set.Checks, " ")) > remarkMax {
+	set.Wait = set.Wait || len(set.Checks)+len(set.Ignore) > 0
+	if len(strings.Join(slices.Concat(set.Checks, set.Ignore), " ")) > remarkMax {
 		return api.Errorf(api.CodeInvalid, "the names of the checks are longer than %d bytes, the limit", remarkMax)
 	}
-	return cmp.Or(githosts.CheckName(set.Repository), githosts.CheckPaths(set.Paths))
+	return cmp.Or(githosts.CheckName(set.Repository), githosts.CheckPaths(set.Paths), githosts.CheckTag(set.Tag))
 }
 
 func hostError(h *state.GitHost, repository string, err error) error {
@@ -176,7 +176,7 @@ func headOf(ctx context.Context, h *state.GitHost, repo githosts.Repository, bra
 }
 
 // DisconnectGit ends the connection of an app.
-func (s *Server) DisconnectGit(ctx context.Context, r *pb.AppRequest) (*pb.Empty, error) {
+func (s *Server) DisconnectGit(ctx context.Context, r *pb.AppRequest) error {
 	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.DisconnectGit{App: api.AppName(r.GetApp())})
 }
 
@@ -194,8 +194,8 @@ func (s *Server) readConnection(ctx context.Context, app string) (*state.View, *
 }
 
 // DeployGit starts a run for the head of a branch, or for a pull request.
-func (s *Server) DeployGit(ctx context.Context, r *pb.GitRunRequest) (*pb.Document, error) {
-	return document(s.deployGit(ctx, r))
+func (s *Server) DeployGit(ctx context.Context, r *pb.GitRunRequest) (*api.GitRun, error) {
+	return s.deployGit(ctx, r)
 }
 
 func (s *Server) deployGit(ctx context.Context, r *pb.GitRunRequest) (*api.GitRun, error) {
@@ -212,7 +212,7 @@ func (s *Server) deployGit(ctx context.Context, r *pb.GitRunRequest) (*api.GitRu
 			return nil, err
 		}
 		run.Target, run.Branch, run.Commit, run.Title = state.PreviewName(g.App, k.Number), k.Branch, k.Commit, k.Title
-	} else if err := s.findHead(ctx, v, g, &run); err != nil {
+	} else if err := s.findHead(ctx, v, g, &run, r.GetBranch() == "" && g.Tag != ""); err != nil {
 		return nil, err
 	}
 	res, err := s.propose(ctx, req, "run", state.StartGitRun{Run: run})
@@ -224,7 +224,9 @@ func (s *Server) deployGit(ctx context.Context, r *pb.GitRunRequest) (*api.GitRu
 	return &run, err
 }
 
-func (s *Server) findHead(ctx context.Context, v *state.View, g *state.GitConnection, run *api.GitRun) error {
+func (s *Server) findHead(
+	ctx context.Context, v *state.View, g *state.GitConnection, run *api.GitRun, byTag bool,
+) error {
 	h, _ := v.GitHost(g.Host) // it stays as long as its connections
 	client, err := s.openGitHost(h)
 	if err != nil {
@@ -235,8 +237,30 @@ func (s *Server) findHead(ctx context.Context, v *state.View, g *state.GitConnec
 	if err != nil {
 		return hostError(h, g.Repository, err)
 	}
-	head, err := headOf(ctx, h, repo, run.Branch)
-	run.Commit, run.Title = head.Commit, head.Title
+	if !byTag {
+		head, err := headOf(ctx, h, repo, run.Branch)
+		run.Commit, run.Title = head.Commit, head.Title
+		return err
+	}
+	head, err := repo.HighestTag(ctx, g.Tag)
+	if err != nil {
+		return hostError(h, repo.Name, err)
+	}
+	run.Commit, run.Tag = head.Commit, head.Tag
+	if head.Commit == "" {
+		return api.Errorf(api.CodeNotFound, "%s has no tag like %s; push one, or name a branch", repo.Name, g.Tag)
+	}
+	return nil
+}
+
+// PauseGit holds back the commits that an app follows, or lets the newest one go.
+func (s *Server) PauseGit(ctx context.Context, r *pb.PauseGitRequest) error {
+	_, g, err := s.readConnection(ctx, r.GetApp())
+	if err != nil {
+		return err
+	}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "pause", state.PauseGit{App: g.App, Paused: r.GetPaused()})
+	s.hint(g.Host, g.RepositoryID)
 	return err
 }
 
@@ -266,7 +290,7 @@ func (s *Server) Earlier(app api.AppName) (manifest string, env map[string]strin
 // one.
 func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c Commit) (err error) {
 	r := &pb.CreateBuildRequest{App: string(run.Target), Manifest: c.Manifest, ManifestFile: c.File, GitSha: run.Commit,
-		Description: fmt.Sprintf("%.100s %.10s %s", run.Branch, run.Commit, run.Title),
+		Description: fmt.Sprintf("%.100s %.10s %s", cmp.Or(run.Tag, run.Branch), run.Commit, run.Title),
 		Options:     pb.Marshal(api.BuildOptions{Promote: true}),
 		Project:     pb.Marshal(connectedProject(s.cfg.Store.View(), run.App))}
 	if held := c.Held; held != nil && run.Pull != 0 { // a preview has a version of its own
@@ -292,7 +316,7 @@ func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c Commit) (er
 	if _, exists := s.cfg.Store.View().Build(run.Build); exists {
 		return nil
 	}
-	return pb.FromError(err)
+	return err
 }
 
 // setCommitVariables gives an app the variables of a Compose file, unless the build would be refused: they would go
@@ -301,10 +325,10 @@ func (s *Server) setCommitVariables(
 	ctx context.Context, run *api.GitRun, r *pb.CreateBuildRequest, set map[string]string,
 ) error {
 	v := s.cfg.Store.View()
-	if a, ok := v.Preview(run.App, run.Pull); ok && !a.Preview.Fork {
+	if a, ok := v.Preview(run.App, run.Pull); ok {
 		if g, ok := v.GitConnection(run.App); ok && g.Previews != nil {
 			set = maps.Clone(set)
-			maps.DeleteFunc(set, func(name, _ string) bool { return slices.Contains(g.Previews.Variables, name) })
+			maps.DeleteFunc(set, func(name, _ string) bool { return slices.Contains(variablesFor(a, g.Previews), name) })
 		}
 	}
 	if _, exists := v.Build(run.Build); exists || len(set) == 0 {
@@ -321,5 +345,5 @@ func (s *Server) setVariables(ctx context.Context, app api.AppName, set map[stri
 		return nil
 	}
 	_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: set, Parent: newestParent})
-	return pb.FromError(err)
+	return err
 }

@@ -21,10 +21,10 @@ func (s *Secrets) GitHost(h *state.GitHost) (state.GitSecrets, error) {
 }
 
 // ListGitHosts lists the git hosts. Only admins see who may connect what.
-func (s *Server) ListGitHosts(ctx context.Context, _ *pb.GetRackRequest) (*pb.Documents, error) {
+func (s *Server) ListGitHosts(ctx context.Context, _ *pb.GetRackRequest) ([]api.GitHost, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	hosts := []api.GitHost{}
 	for h := range v.GitHosts() {
@@ -34,11 +34,11 @@ func (s *Server) ListGitHosts(ctx context.Context, _ *pb.GetRackRequest) (*pb.Do
 			hosts = append(hosts, api.GitHost{Name: h.Name, Kind: h.Kind, URL: h.URL})
 		}
 	}
-	return documents(hosts, nil)
+	return hosts, nil
 }
 
 // PutGitHost stores a git host, if that accepts the credential.
-func (s *Server) PutGitHost(ctx context.Context, r *pb.GitHostRequest) (*pb.Document, error) {
+func (s *Server) PutGitHost(ctx context.Context, r *pb.GitHostRequest) (*api.GitHost, error) {
 	return document(s.putGitHost(ctx, r))
 }
 
@@ -107,27 +107,13 @@ func checkGitHost(h *api.GitHost) error {
 	return api.CheckName("git host", h.Name)
 }
 
-// mayConnect reports whether a host lets others than admins connect an app to a repository. Members of a team
-// choose the names of its apps, so these do not count.
-func mayConnect(h *state.GitHost, repository string, a *api.App) bool {
-	matches := func(pattern, name string) bool {
-		ok, _ := path.Match(strings.ToLower(pattern), strings.ToLower(name)) // it was checked
-		return ok
-	}
-	return slices.ContainsFunc(h.Allow, func(rule string) bool {
-		repositories, apps, limited := strings.Cut(rule, "=")
-		return matches(repositories, repository) &&
-			(!limited || a.Team == "" && matches(apps, string(a.Name)) || a.Team != "" && apps == "team:"+string(a.Team))
-	})
-}
-
 // RemoveGitHost removes a git host.
-func (s *Server) RemoveGitHost(ctx context.Context, r *pb.GitHostRequest) (*pb.Empty, error) {
+func (s *Server) RemoveGitHost(ctx context.Context, r *pb.GitHostRequest) error {
 	h, err := pb.Unmarshal[api.GitHost](r.GetHost())
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "host", state.RemoveGitHost{Name: h.Name})
 	}
-	return done(err)
+	return err
 }
 
 // openGitHost returns a client of a host, which the caller closes.
@@ -146,8 +132,8 @@ func (s *Server) hint(host string, repository int64) {
 }
 
 // ListRepositories lists the repositories at a host that the caller may connect, or one of them with its branches.
-func (s *Server) ListRepositories(ctx context.Context, r *pb.ListRepositoriesRequest) (*pb.Documents, error) {
-	return documents(s.listRepositories(ctx, r))
+func (s *Server) ListRepositories(ctx context.Context, r *pb.ListRepositoriesRequest) ([]api.GitRepository, error) {
+	return s.listRepositories(ctx, r)
 }
 
 func (s *Server) listRepositories(ctx context.Context, r *pb.ListRepositoriesRequest) ([]api.GitRepository, error) {
@@ -195,13 +181,13 @@ func (s *Server) mayList(ctx context.Context, v *state.View, h *state.GitHost, r
 	if !limited {
 		return s.cfg.Callers.IsAdmin(ctx) || slices.ContainsFunc(h.Allow, func(rule string) bool {
 			repositories, _, _ := strings.Cut(rule, "=")
-			return mayConnect(&state.GitHost{GitHost: api.GitHost{Allow: []string{repositories}}}, repository, &api.App{})
+			return (&state.GitHost{GitHost: api.GitHost{Allow: []string{repositories}}}).Allows(repository, &api.App{})
 		})
 	}
 	return slices.ContainsFunc(t.Teams, func(team api.TeamName) bool {
-		return mayConnect(h, repository, &api.App{Team: team})
+		return h.Allows(repository, &api.App{Team: team})
 	}) || slices.ContainsFunc(t.Apps, func(name api.AppName) bool {
 		a, ok := v.App(name)
-		return ok && v.Reaches(t, a) && mayConnect(h, repository, a)
+		return ok && v.Reaches(t, a) && h.Allows(repository, a)
 	})
 }

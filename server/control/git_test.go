@@ -20,7 +20,7 @@ func TestATeamCannotNameItsWayToARepository(t *testing.T) {
 		{"web/site", api.App{Name: "site", Team: "other"}, false},
 		{"web/site", api.App{Name: "site"}, false},
 	} {
-		if mayConnect(h, c.repository, &c.app) != c.want {
+		if h.Allows(c.repository, &c.app) != c.want {
 			t.Errorf("%+v", c)
 		}
 	}

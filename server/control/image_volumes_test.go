@@ -27,11 +27,10 @@ services:
     volumes: [data:/data, pg:/var/lib/postgresql/data]
     volumeOptions: [{emptyDir: {id: a, mountPath: /cache}}]
 `, map[api.ServiceName]api.Image{"web": {Digest: "sha256:1"}})
-	doc, err := s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(r.release(s, "B1", "A", "1"))})
+	info, err := s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(r.release(s, "B1", "A", "1"))})
 	if err != nil {
 		t.Fatal(err)
 	}
-	info, err := pb.Unmarshal[api.ReleaseInfo](doc.GetJson())
 	var named []string
 	for _, note := range info.Notes {
 		if m := regexp.MustCompile(`^service web: its image has VOLUME "(.*)", which is not kept`).FindStringSubmatch(note); m != nil {

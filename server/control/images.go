@@ -11,11 +11,11 @@ import (
 )
 
 // ListImages lists the images that belong to no app.
-func (s *Server) ListImages(ctx context.Context, _ *pb.ListImagesRequest) (*pb.Documents, error) {
+func (s *Server) ListImages(ctx context.Context, _ *pb.ListImagesRequest) ([]api.SharedImage, error) {
 	if s.cfg.Images == nil {
-		return documents([]api.SharedImage{}, nil)
+		return []api.SharedImage{}, nil
 	}
-	return documents(s.cfg.Images.Shared(ctx))
+	return s.cfg.Images.Shared(ctx)
 }
 
 // PushImage stores the images of an archive while it arrives, and then tags them.
@@ -25,17 +25,17 @@ func (s *Server) PushImage(stream grpc.ClientStreamingServer[pb.PushImageRequest
 		return err
 	}
 	if s.cfg.Images == nil {
-		return pb.Error(api.Errorf(api.CodeUnavailable, "this server keeps no images"))
+		return api.Errorf(api.CodeUnavailable, "this server keeps no images")
 	}
 	repo, tags, err := sharedNames(first.GetNames())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	ctx := stream.Context()
 	images, err := s.cfg.Images.Load(ctx, repo,
 		&sourceChunks[*pb.PushImageRequest]{recv: stream.Recv, rest: first.GetChunk()})
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	out := []api.SharedImage{}
 	for _, tag := range tags {
@@ -44,15 +44,11 @@ func (s *Server) PushImage(stream grpc.ClientStreamingServer[pb.PushImageRequest
 			err = s.cfg.Images.Tag(ctx, repo, tag, digest)
 		}
 		if err != nil {
-			return pb.Error(err)
+			return err
 		}
 		out = append(out, api.SharedImage{Name: api.SharedImageName(repo, tag), Digest: digest, Pushed: s.cfg.Now()})
 	}
-	answer, err := documents(out, nil)
-	if err != nil {
-		return err
-	}
-	return stream.SendAndClose(answer)
+	return stream.SendAndClose(pb.Docs(out))
 }
 
 // namesMax limits the names in one push.

@@ -19,23 +19,23 @@ import (
 const jobWaitMax = 10 * time.Second
 
 // ListJobs lists the jobs of an app, newest first.
-func (s *Server) ListJobs(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListJobs(ctx context.Context, r *pb.AppRequest) ([]api.JobInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	out := []api.JobInfo{}
 	for j := range v.Jobs(a.Name) {
 		out = append(out, jobInfo(v, j))
 	}
-	return documents(out, nil)
+	return out, nil
 }
 
 // GetJob describes a job, perhaps after a wait for its end.
-func (s *Server) GetJob(ctx context.Context, r *pb.GetJobRequest) (*pb.Document, error) {
+func (s *Server) GetJob(ctx context.Context, r *pb.GetJobRequest) (*api.JobInfo, error) {
 	v, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if r.GetWaitMs() > 0 {
 		most := time.Duration(min(r.GetWaitMs(), jobWaitMax.Milliseconds())) * time.Millisecond
@@ -47,7 +47,7 @@ func (s *Server) GetJob(ctx context.Context, r *pb.GetJobRequest) (*pb.Document,
 			return err == nil && !j.Status.Ended(), err
 		})
 		if j == nil || err != nil && wait.Err() == nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	info := jobInfo(v, j)
@@ -77,7 +77,7 @@ func (s *Server) describeWork(ctx context.Context, v *state.View, j *state.Job, 
 	info.Given, info.Command = slices.Sorted(maps.Keys(given.Env)), s.manifestCommands(v, j.Release)[j.Runs.Name]
 	switch {
 	case len(given.Command) == 0:
-	case s.cfg.Callers.CanExec(ctx):
+	case s.cfg.Callers.CanExec(ctx, j.App):
 		info.Command = strings.Join(given.Command, " ")
 	default:
 		info.Command = given.Command[0] + " (a deployer can see the arguments)"
@@ -86,23 +86,23 @@ func (s *Server) describeWork(ctx context.Context, v *state.View, j *state.Job, 
 }
 
 // CancelJob stops a job.
-func (s *Server) CancelJob(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) CancelJob(ctx context.Context, r *pb.ObjectRequest) (*api.JobInfo, error) {
 	_, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
-	return document(s.changeJob(ctx, req, a, j.ID,
-		state.StopJob{Job: j.ID, Result: api.JobCancelled, Cause: "cancelled by " + req.actor}))
+	return s.changeJob(ctx, req, a, j.ID,
+		state.StopJob{Job: j.ID, Result: api.JobCancelled, Cause: "cancelled by " + req.actor})
 }
 
 // RetryJob runs the tasks of a job again that have not succeeded.
-func (s *Server) RetryJob(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) RetryJob(ctx context.Context, r *pb.ObjectRequest) (*api.JobInfo, error) {
 	_, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(s.changeJob(ctx, s.request(ctx, r.GetRequestId()), a, j.ID, state.RetryJob{Job: j.ID}))
+	return s.changeJob(ctx, s.request(ctx, r.GetRequestId()), a, j.ID, state.RetryJob{Job: j.ID})
 }
 
 // changeJob proposes a command, and describes its job then. id is "" if the command returns it.
@@ -184,28 +184,28 @@ func (w *whyBuilder) job(j *state.Job) {
 }
 
 // ListQueues lists the queues of the rack.
-func (s *Server) ListQueues(ctx context.Context, _ *pb.Empty) (*pb.Documents, error) {
+func (s *Server) ListQueues(ctx context.Context, _ *pb.Empty) ([]api.QueueInfo, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return documents(v.Queues(), nil)
+	return v.Queues(), nil
 }
 
 // PutQueue creates a queue, or replaces its limits.
-func (s *Server) PutQueue(ctx context.Context, r *pb.QueueRequest) (*pb.Empty, error) {
+func (s *Server) PutQueue(ctx context.Context, r *pb.QueueRequest) error {
 	q, err := pb.Unmarshal[api.Queue](r.GetQueue())
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "queue", state.PutQueue{Queue: q})
 	}
-	return done(err)
+	return err
 }
 
 // RemoveQueue removes a queue without jobs.
-func (s *Server) RemoveQueue(ctx context.Context, r *pb.QueueRequest) (*pb.Empty, error) {
+func (s *Server) RemoveQueue(ctx context.Context, r *pb.QueueRequest) error {
 	q, err := pb.Unmarshal[api.Queue](r.GetQueue())
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "queue", state.RemoveQueue{Queue: q.Name})
 	}
-	return done(err)
+	return err
 }

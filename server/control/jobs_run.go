@@ -22,8 +22,8 @@ import (
 const jobKeyMax, jobEnvMax, jobGPUsMax = 200, 64 << 10, 64
 
 // RunJob creates a job, or returns the one with the same key.
-func (s *Server) RunJob(ctx context.Context, r *pb.RunJobRequest) (*pb.Document, error) {
-	return document(s.runJob(ctx, r))
+func (s *Server) RunJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo, error) {
+	return s.runJob(ctx, r)
 }
 
 func (s *Server) runJob(ctx context.Context, r *pb.RunJobRequest) (*api.JobInfo, error) {

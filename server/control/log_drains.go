@@ -31,21 +31,21 @@ const (
 const drainTargetMax = 64 << 10
 
 // ListDrains lists the log drains, with what each node says about them.
-func (s *Server) ListDrains(ctx context.Context, _ *pb.ListDrainsRequest) (*pb.Documents, error) {
+func (s *Server) ListDrains(ctx context.Context, _ *pb.ListDrainsRequest) ([]api.Drain, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := allDrains(v)
 	if len(list) == 0 {
-		return documents(list, nil)
+		return list, nil
 	}
 	answers := s.askAboutDrains(ctx, v, "", drainAnswerMax)
 	for i := range list {
 		list[i].Nodes = drainStatuses(answers, list[i].Name)
 		list[i].DrainCounts = sumDrain(list[i].Nodes)
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // allDrains returns the log drains that somebody added, and then those that come from manifests.
@@ -171,17 +171,17 @@ func sumDrain(nodes []api.DrainStatus) (sum api.DrainCounts) {
 }
 
 // PutDrain stores a log drain. It does not connect to the target; the nodes do.
-func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Document, error) {
+func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*api.Drain, error) {
 	target, err := pb.Unmarshal[api.DrainTarget](r.GetTarget())
 	if err == nil {
 		err = s.checkDrain(r, &target)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record := state.LogDrain{
 		Name: r.GetName(), App: api.AppName(r.GetApp()), URL: endpoint.Public(target), Rack: r.GetRack(),
@@ -190,24 +190,24 @@ func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docum
 		record.Name = freeDrainName(v, &target)
 	}
 	if err := api.CheckName("drain", record.Name); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if record.App != "" && record.Rack {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid,
-			"the logs of the rack belong to no app; add another log drain for them"))
+		return nil, api.Errorf(api.CodeInvalid,
+			"the logs of the rack belong to no app; add another log drain for them")
 	}
 	if record.App != "" {
 		if _, err := s.findApp(ctx, v, r.GetApp()); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	target.Edition = api.DrainEdition
 	if err := s.secrets.SealDrain(&record, target); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	res, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "drain", state.PutLogDrain{Drain: record})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	stored := api.Drain{Name: res.Value, App: record.App, URL: record.URL, Rack: record.Rack}
 	for d := range s.cfg.Store.View().Drains() {
@@ -215,7 +215,7 @@ func (s *Server) PutDrain(ctx context.Context, r *pb.PutDrainRequest) (*pb.Docum
 			stored.Created = d.Created // that of the log drain which this one replaces
 		}
 	}
-	return document(stored, nil)
+	return &stored, nil
 }
 
 // checkDrain checks what the caller says about a log drain.
@@ -270,32 +270,32 @@ func freeDrainName(v *state.View, target *api.DrainTarget) string {
 }
 
 // RemoveDrain removes a log drain.
-func (s *Server) RemoveDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Empty, error) {
+func (s *Server) RemoveDrain(ctx context.Context, r *pb.DrainRequest) error {
 	for _, d := range allDrains(s.cfg.Store.View()) {
 		if d.Name == r.GetName() && d.Resource != "" {
-			return nil, pb.Error(api.Errorf(api.CodeConflict,
+			return api.Errorf(api.CodeConflict,
 				"log drain %s comes from the resource %s in the manifest of %s; remove it there, and deploy the app",
-				d.Name, d.Resource, d.App))
+				d.Name, d.Resource, d.App)
 		}
 	}
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "drain", state.RemoveLogDrain{Name: r.GetName()})
-	return done(err)
+	return err
 }
 
 // TestDrain makes every node send one log line to the target of a log drain, over a connection of its own.
-func (s *Server) TestDrain(ctx context.Context, r *pb.DrainRequest) (*pb.Documents, error) {
+func (s *Server) TestDrain(ctx context.Context, r *pb.DrainRequest) ([]api.DrainStatus, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	var known []string
 	for _, d := range allDrains(v) {
 		known = append(known, d.Name)
 	}
 	if !slices.Contains(known, r.GetName()) {
-		return nil, pb.Error(api.NotFoundSee("drain", r.GetName(), known, "slipway drains"))
+		return nil, api.NotFoundSee("drain", r.GetName(), known, "slipway drains")
 	}
-	return documents(drainStatuses(s.askAboutDrains(ctx, v, r.GetName(), drainTestMax), r.GetName()), nil)
+	return drainStatuses(s.askAboutDrains(ctx, v, r.GetName(), drainTestMax), r.GetName()), nil
 }
 
 // drains returns the log drains that come from the resources of a manifest, and their targets. A log drain that the

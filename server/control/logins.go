@@ -12,10 +12,10 @@ import (
 )
 
 // GetLogins describes the provider, the rules, and the people who have logged in.
-func (s *Server) GetLogins(ctx context.Context, _ *pb.GetLoginsRequest) (*pb.Document, error) {
+func (s *Server) GetLogins(ctx context.Context, _ *pb.GetLoginsRequest) (*api.LoginSettings, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	all := api.LoginSettings{Rules: []api.LoginRule{}, People: []api.PersonInfo{}, Audience: logins.Audience(v)}
 	if p, ok := v.LoginProvider(); ok {
@@ -33,11 +33,11 @@ func (s *Server) GetLogins(ctx context.Context, _ *pb.GetLoginsRequest) (*pb.Doc
 		all.People = append(all.People, info)
 	}
 	slices.SortFunc(all.People, func(a, b api.PersonInfo) int { return strings.Compare(a.Name, b.Name) })
-	return document(all, nil)
+	return &all, nil
 }
 
 // PutLoginProvider sets the provider, if it answers. Only a login shows whether it knows the client.
-func (s *Server) PutLoginProvider(ctx context.Context, r *pb.PutLoginProviderRequest) (*pb.Document, error) {
+func (s *Server) PutLoginProvider(ctx context.Context, r *pb.PutLoginProviderRequest) (*api.LoginProvider, error) {
 	p, err := pb.Unmarshal[api.LoginProvider](r.GetProvider())
 	if err == nil {
 		p, err = logins.Provider(p, r.GetClientSecret())
@@ -46,27 +46,33 @@ func (s *Server) PutLoginProvider(ctx context.Context, r *pb.PutLoginProviderReq
 		err = s.issuers.Check(ctx, p.Issuer)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record := state.LoginProvider{LoginProvider: p}
 	if record.Sealed, err = seal(s.cfg.Keyring, r.GetClientSecret(), loginSecretOf(p)); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "provider", state.PutLoginProvider{Provider: record})
+	if err == nil {
+		s.issuers.ForgetOutage()
+	}
 	return document(p, err)
 }
 
 // RemoveLoginProvider removes the provider, and ends the logins of all people.
-func (s *Server) RemoveLoginProvider(ctx context.Context, r *pb.RemoveLoginProviderRequest) (*pb.Empty, error) {
+func (s *Server) RemoveLoginProvider(ctx context.Context, r *pb.RemoveLoginProviderRequest) error {
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "provider", state.RemoveLoginProvider{})
-	return done(err)
+	return err
 }
 
 // PutLoginRule adds or replaces a rule.
-func (s *Server) PutLoginRule(ctx context.Context, r *pb.PutLoginRuleRequest) (*pb.Document, error) {
+func (s *Server) PutLoginRule(ctx context.Context, r *pb.PutLoginRuleRequest) (*api.LoginRule, error) {
 	rule, err := pb.Unmarshal[api.LoginRule](r.GetRule())
 	if err == nil {
 		rule, err = logins.Rule(rule)
+	}
+	if err == nil {
+		err = checkRole(s.cfg.Store.View(), api.Access{Role: rule.Role, Apps: rule.Apps, Teams: rule.Teams})
 	}
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "rule", state.PutLoginRule{Rule: rule})
@@ -75,21 +81,30 @@ func (s *Server) PutLoginRule(ctx context.Context, r *pb.PutLoginRuleRequest) (*
 }
 
 // RemoveLoginRule removes a rule.
-func (s *Server) RemoveLoginRule(ctx context.Context, r *pb.LoginNameRequest) (*pb.Empty, error) {
+func (s *Server) RemoveLoginRule(ctx context.Context, r *pb.LoginNameRequest) error {
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "rule", state.RemoveLoginRule{Name: r.GetName()})
-	return done(err)
+	return err
 }
 
-// RemovePerson ends the logins of a person, and refuses new ones. Open streams end within seconds.
-func (s *Server) RemovePerson(ctx context.Context, r *pb.LoginNameRequest) (*pb.Empty, error) {
-	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "person", state.RemovePerson{Name: r.GetName()})
-	return done(err)
+// RemovePerson ends the logins, tokens and open approvals of a person, and refuses new logins. Open streams end within
+// seconds.
+func (s *Server) RemovePerson(ctx context.Context, r *pb.LoginNameRequest) error {
+	name := r.GetName()
+	if r.GetBlock() && (!tokenName.MatchString(name) || !strings.Contains(name, "@")) {
+		return api.Errorf(api.CodeInvalid, "%.80q is no e-mail address; only an address can be blocked", name)
+	}
+	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "person",
+		state.RemovePerson{Name: name, Block: r.GetBlock()})
+	if api.CodeOf(err) == api.CodeNotFound && strings.Contains(name, "@") {
+		return api.Errorf(api.CodeNotFound, "%w; to refuse an address that has never logged in, add --block", err)
+	}
+	return err
 }
 
 // AdmitPerson lets a person who was removed log in again.
-func (s *Server) AdmitPerson(ctx context.Context, r *pb.LoginNameRequest) (*pb.Empty, error) {
+func (s *Server) AdmitPerson(ctx context.Context, r *pb.LoginNameRequest) error {
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "person", state.AdmitPerson{Name: r.GetName()})
-	return done(err)
+	return err
 }
 
 // RenewLogins reads the groups of people again, until ctx ends. Only the leader runs it.

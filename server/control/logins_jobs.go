@@ -20,27 +20,27 @@ const jobExtendAfter = time.Minute
 func (s *Server) LogInJob(ctx context.Context, r *pb.LogInJobRequest) (*pb.LoginReply, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	job, err := s.issuers.Job(ctx, v, r.GetIdToken())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	id, secret := logins.JobToken(s.cfg.Keyring, job)
 	hash := sha256.Sum256([]byte(secret))
 	cmd := state.LogInJob{Job: job, Token: id, Hash: hash[:]}
 	v = s.cfg.Store.View()
 	if err := cmd.Check(v); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if t, ok := v.Token(id); !ok || t.Expires.Sub(s.cfg.Now()) <= state.JobLife-jobExtendAfter {
 		if _, err := s.propose(ctx, request{actor: cmd.NameOf(v)}, "login", cmd); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	t, ok := s.cfg.Store.View().Token(id)
 	if !ok {
-		return nil, pb.Error(api.Errorf(api.CodeDenied, "an admin has just ended the login"))
+		return nil, api.Errorf(api.CodeDenied, "an admin has just ended the login")
 	}
 	return &pb.LoginReply{Token: pb.Marshal(tokenInfo(t)), Secret: secret}, nil
 }

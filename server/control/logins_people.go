@@ -30,10 +30,10 @@ func (s *Server) readProvider(ctx context.Context) (*state.View, *state.LoginPro
 }
 
 // GetLoginProvider says where people log in.
-func (s *Server) GetLoginProvider(ctx context.Context, _ *pb.GetLoginProviderRequest) (*pb.Document, error) {
+func (s *Server) GetLoginProvider(ctx context.Context, _ *pb.GetLoginProviderRequest) (*api.LoginProvider, error) {
 	_, p, err := s.readProvider(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(api.LoginProvider{Issuer: p.Issuer, Console: p.Console}, nil)
 }
@@ -67,21 +67,21 @@ func (s *Server) readAttempt(ctx context.Context, r *pb.BeginLoginRequest) (a at
 func (s *Server) BeginLogin(ctx context.Context, r *pb.BeginLoginRequest) (*pb.BeginLoginReply, error) {
 	a, err := s.readAttempt(ctx, r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	page, err := s.issuers.Page(ctx, a.client, a.Attempt)
-	return &pb.BeginLoginReply{Url: page}, pb.Error(err)
+	return &pb.BeginLoginReply{Url: page}, err
 }
 
 // FinishLogin asks the provider who has logged in, and gives a pass to the browser or to the CLI that waits.
 func (s *Server) FinishLogin(ctx context.Context, r *pb.FinishLoginRequest) (*pb.LoginReply, error) {
 	a, err := s.readAttempt(ctx, r.GetBegun())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	answer, err := s.issuers.Finish(ctx, a.client, a.Attempt, r.GetState(), r.GetCode())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	now := s.cfg.Now().UTC()
 	secret, hash := s.cfg.Callers.NewToken()
@@ -95,7 +95,7 @@ func (s *Server) FinishLogin(ctx context.Context, r *pb.FinishLoginRequest) (*pb
 		s.refusals.Add(a.device, "the rack does not let this person in, and the browser says why")
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	t.Expires = pass.Expires
 	return &pb.LoginReply{Token: pb.Marshal(t), Secret: secret}, nil
@@ -105,6 +105,9 @@ func (s *Server) FinishLogin(ctx context.Context, r *pb.FinishLoginRequest) (*pb
 func (s *Server) logIn(ctx context.Context, answer logins.Answer, pass state.Pass) (_ api.Token, err error) {
 	req, v := s.request(ctx, ""), s.cfg.Store.View()
 	cmd := state.LogInPerson{Claims: answer.Claims, Name: answer.Name, Token: req.ids.Token(), Pass: pass}
+	if v.Format() < state.FormatCompany {
+		cmd.Claims.Names = nil
+	}
 	if err := cmd.Check(v); err != nil {
 		return api.Token{}, err
 	}
@@ -126,7 +129,7 @@ func (s *Server) logIn(ctx context.Context, answer logins.Answer, pass state.Pas
 }
 
 // BeginDeviceLogin gives a CLI a secret that is worth nothing yet, and the page on which a person can change that.
-func (s *Server) BeginDeviceLogin(ctx context.Context, r *pb.BeginDeviceLoginRequest) (*pb.Document, error) {
+func (s *Server) BeginDeviceLogin(ctx context.Context, r *pb.BeginDeviceLoginRequest) (*api.DeviceLogin, error) {
 	secret, hash := s.cfg.Callers.NewToken()
 	info, err := s.deviceLogin(ctx, logins.NewDeviceRequest(s.cfg.Keyring, hash, r.GetFrom(), s.cfg.Now()))
 	info.Secret = secret
@@ -134,7 +137,7 @@ func (s *Server) BeginDeviceLogin(ctx context.Context, r *pb.BeginDeviceLoginReq
 }
 
 // GetDeviceLogin describes a device login that waits or was approved.
-func (s *Server) GetDeviceLogin(ctx context.Context, r *pb.DeviceLoginRequest) (*pb.Document, error) {
+func (s *Server) GetDeviceLogin(ctx context.Context, r *pb.DeviceLoginRequest) (*api.DeviceLogin, error) {
 	return document(s.deviceLogin(ctx, r.GetRequest()))
 }
 
@@ -156,16 +159,16 @@ func (s *Server) deviceLogin(ctx context.Context, request string) (api.DeviceLog
 }
 
 // DenyDeviceLogin refuses a device login that waits.
-func (s *Server) DenyDeviceLogin(ctx context.Context, r *pb.DeviceLoginRequest) (*pb.Empty, error) {
+func (s *Server) DenyDeviceLogin(ctx context.Context, r *pb.DeviceLoginRequest) error {
 	info, err := s.deviceLogin(ctx, r.GetRequest())
 	if err != nil {
-		return done(err)
+		return err
 	}
 	if info.Approved {
-		return done(api.Errorf(api.CodeConflict,
-			"this login was approved already; an admin ends it with: slipway tokens remove NAME"))
+		return api.Errorf(api.CodeConflict,
+			"this login was approved already; an admin ends it with: slipway tokens remove NAME")
 	}
 	d, err := logins.OpenDevice(s.cfg.Keyring, r.GetRequest())
 	s.refusals.Add(d, "somebody has denied it in the browser")
-	return done(err)
+	return err
 }

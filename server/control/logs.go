@@ -409,26 +409,26 @@ func (s *Server) WatchBuild(r *pb.WatchBuildRequest, stream grpc.ServerStreaming
 	ctx := stream.Context()
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	b, err := findBuild(v, a, r.GetBuild())
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	if r.GetFollow() {
 		if b, err = s.waitBuildStarted(ctx, v, b, linesToClient(sender(stream.Send))); err != nil {
-			return pb.Error(err)
+			return err
 		}
 	}
 	if b.Process != "" {
 		q := api.LogQuery{App: a.Name, Process: b.Process, Follow: r.GetFollow() && !b.Status.Ended(), Previous: true}
 		if err := s.buildLog(ctx, q, b.ID, stream.Send); err != nil && !errors.Is(err, io.EOF) {
-			return pb.Error(err)
+			return err
 		}
 	}
 	if r.GetFollow() {
 		if b, err = s.waitBuild(ctx, b.ID, func(b *api.Build) bool { return b.Status.Ended() }); err != nil {
-			return pb.Error(err)
+			return err
 		}
 	}
 	last, err := s.buildNotes(ctx, b)
@@ -436,7 +436,7 @@ func (s *Server) WatchBuild(r *pb.WatchBuildRequest, stream grpc.ServerStreaming
 		err = linesToClient(sender(stream.Send))(last)
 	}
 	if err != nil {
-		return pb.Error(err)
+		return err
 	}
 	code := int32(0)
 	if b.Status == api.BuildFailed {

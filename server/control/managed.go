@@ -117,7 +117,7 @@ func (s *Server) managedInfo(ctx context.Context, r *state.ManagedResource) (api
 		info.Status = "lost"
 	}
 	describeClient(&info, r)
-	if r.Address == "" || !s.cfg.Callers.CanExec(ctx) {
+	if r.Address == "" || !s.cfg.Callers.CanExec(ctx, r.App) {
 		return info, nil
 	}
 	password, err := s.secrets.Managed(r)
@@ -128,13 +128,13 @@ func (s *Server) managedInfo(ctx context.Context, r *state.ManagedResource) (api
 
 // managedOfDeleted lists what AWS still holds for deleted apps with a name. If there is nothing, it returns the error
 // that the app does not exist.
-func (s *Server) managedOfDeleted(ctx context.Context, app string, missing error) (*pb.Documents, error) {
+func (s *Server) managedOfDeleted(ctx context.Context, app string, missing error) ([]api.ResourceInfo, error) {
 	v := s.cfg.Store.View()
 	all, err := s.detached(ctx, v, &api.App{Name: api.AppName(app)}, nil)
 	if err == nil && (len(all) == 0 || api.CodeOf(missing) != api.CodeNotFound) {
 		err = missing
 	}
-	return documents(all, err)
+	return all, err
 }
 
 // deleteManaged deletes a resource that AWS holds, by its name or its ID. known is false if AWS holds none.

@@ -48,26 +48,26 @@ func newPromQL() promQL {
 
 // QueryMetrics answers a query about the metrics that the caller may see: those of its apps, and those without an app
 // if it may see all.
-func (s *Server) QueryMetrics(ctx context.Context, r *pb.MetricsRequest) (*pb.Document, error) {
+func (s *Server) QueryMetrics(ctx context.Context, r *pb.MetricsRequest) (*api.MetricsAnswer, error) {
 	q, err := pb.Unmarshal[api.MetricsQuery](r.GetQuery())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if err := api.CheckMetricsQuery(q.Query); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	token, _, _ := s.cfg.Callers.Pass(ctx)
 	done, err := s.promQL.turns.take(ctx, token)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	defer done()
 	c := &collector{Server: s, ctx: ctx, app: api.AppName(r.GetApp())}
 	answer, err := s.answerQuery(ctx, c, q)
 	if err != nil {
-		return nil, pb.Error(queryError(ctx, err))
+		return nil, queryError(ctx, err)
 	}
-	return document(answer, nil)
+	return answer, nil
 }
 
 func (s *Server) answerQuery(ctx context.Context, c *collector, q api.MetricsQuery) (*api.MetricsAnswer, error) {

@@ -103,15 +103,11 @@ func metricsRack(t *testing.T, c *caller) *control.Server {
 
 func ask(t *testing.T, s *control.Server, app string, q api.MetricsQuery) (api.MetricsAnswer, error) {
 	t.Helper()
-	doc, err := s.QueryMetrics(t.Context(), &pb.MetricsRequest{App: app, Query: pb.Marshal(q)})
+	answer, err := s.QueryMetrics(t.Context(), &pb.MetricsRequest{App: app, Query: pb.Marshal(q)})
 	if err != nil {
-		return api.MetricsAnswer{}, pb.FromError(err)
+		return api.MetricsAnswer{}, err
 	}
-	answer, err := pb.Unmarshal[api.MetricsAnswer](doc.GetJson())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return answer, nil
+	return *answer, nil
 }
 
 // TestQueryOverAllNodes: a query sees the metrics of all nodes as one, and says which node is missing.
@@ -256,11 +252,7 @@ func TestWhyTellsLoadTargetAndNeed(t *testing.T) {
 		Now: func() time.Time { return now }, Loads: func() map[api.ProcessID]api.Load { return loads },
 	})
 	told := func() (texts []string) {
-		doc, err := s.GetWhy(t.Context(), &pb.ObjectRequest{App: "shop", Id: "web"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		why, err := pb.Unmarshal[api.Why](doc.GetJson())
+		why, err := s.GetWhy(t.Context(), &pb.ObjectRequest{App: "shop", Id: "web"})
 		if err != nil {
 			t.Fatal(err)
 		}

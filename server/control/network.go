@@ -26,30 +26,30 @@ const (
 )
 
 // CloseNetwork closes an app or the rack, or opens it.
-func (s *Server) CloseNetwork(ctx context.Context, r *pb.CloseNetworkRequest) (*pb.Empty, error) {
+func (s *Server) CloseNetwork(ctx context.Context, r *pb.CloseNetworkRequest) error {
 	cmd := state.CloseNetwork{App: api.AppName(r.GetApp()), Outgoing: r.GetOutgoing(), Closed: r.GetClosed()}
 	switch {
 	case !r.GetRack():
 		return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
 	case cmd.App != "" || cmd.Outgoing:
-		return done(api.Errorf(api.CodeInvalid, "the rack is closed as a whole; name no app and no direction with it"))
+		return api.Errorf(api.CodeInvalid, "the rack is closed as a whole; name no app and no direction with it")
 	}
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), cmd.Type(), cmd)
-	return done(err)
+	return err
 }
 
 // GetNetwork says who may call whom, and asks the nodes who has.
-func (s *Server) GetNetwork(ctx context.Context, r *pb.AppRequest) (*pb.Document, error) {
+func (s *Server) GetNetwork(ctx context.Context, r *pb.AppRequest) (*api.Network, error) {
 	v, err := s.read(ctx)
 	if err == nil && r.GetApp() != "" {
 		_, err = s.findApp(ctx, v, r.GetApp())
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	p, err := s.policy(v)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.network(ctx, v, &p, api.AppName(r.GetApp()), callsMax), nil)
 }

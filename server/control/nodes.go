@@ -12,16 +12,16 @@ import (
 )
 
 // ListNodes lists the nodes.
-func (s *Server) ListNodes(ctx context.Context, _ *pb.ListNodesRequest) (*pb.Documents, error) {
+func (s *Server) ListNodes(ctx context.Context, _ *pb.ListNodesRequest) ([]api.Node, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	nodes := []*api.Node{}
+	var nodes []api.Node
 	for n := range v.Nodes() {
-		nodes = append(nodes, s.shown(ctx, n))
+		nodes = append(nodes, *s.shown(ctx, n))
 	}
-	return documents(nodes, nil)
+	return nodes, nil
 }
 
 // shown returns a node as the caller may see it: without its proof, and the volumes of other apps.
@@ -38,10 +38,10 @@ func (s *Server) shown(ctx context.Context, stored *api.Node) *api.Node {
 }
 
 // GetNode describes a node, with those of its processes that belong to apps that the caller may see.
-func (s *Server) GetNode(ctx context.Context, r *pb.NodeRequest) (*pb.Document, error) {
+func (s *Server) GetNode(ctx context.Context, r *pb.NodeRequest) (*api.NodeInfo, error) {
 	v, n, err := s.readNode(ctx, r.GetNode())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	info := api.NodeInfo{Node: *s.shown(ctx, n), Used: v.Used(n.ID).Amount, Processes: []api.ProcessInfo{}}
 	for _, r := range v.VolumesOn(n.ID) {
@@ -58,63 +58,63 @@ func (s *Server) GetNode(ctx context.Context, r *pb.NodeRequest) (*pb.Document, 
 			info.Processes = append(info.Processes, one)
 		}
 	}
-	return document(info, nil)
+	return &info, nil
 }
 
 // UpdateNode changes the settings of a node that operators control.
-func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*pb.Document, error) {
+func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*api.Node, error) {
 	_, n, err := s.readNode(ctx, r.GetNode())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	cmd := state.UpdateNode{Node: n.ID, Cordoned: r.Cordoned, Draining: r.Draining,
 		Label: r.GetLabels(), Unlabel: r.GetUnlabel()}
 	if r.Pool != nil {
 		pool := api.PoolName(r.GetPool())
 		if err := api.CheckName("pool", r.GetPool()); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 		cmd.Pool = &pool
 	}
 	if err := checkLabels(r.GetLabels(), r.GetUnlabel()); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if cmd.Cordoned == nil && cmd.Draining == nil && cmd.Pool == nil && len(cmd.Label)+len(cmd.Unlabel) == 0 {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "node %s: you named nothing to change", n.Name))
+		return nil, api.Errorf(api.CodeInvalid, "node %s: you named nothing to change", n.Name)
 	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "node", cmd); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	_, n, err = s.readNode(ctx, string(n.ID))
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(s.shown(ctx, n), nil)
+	return s.shown(ctx, n), nil
 }
 
 // RemoveNode removes a node that is down or runs nothing from the rack.
-func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) (*pb.Empty, error) {
+func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) error {
 	req := s.request(ctx, r.GetRequestId())
 	v, n, err := s.readNode(ctx, r.GetNode())
 	if err != nil {
-		return done(s.repeated(req, "node", err))
+		return s.repeated(req, "node", err)
 	}
 	for p := range v.ProcessesOn(n.ID) {
 		if spec, ok := v.Spec(p.Release, p.Service); ok && p.Kind == api.KindService && spec.Pinned() {
-			return done(api.Errorf(api.CodeConflict,
+			return api.Errorf(api.CodeConflict,
 				"node %s runs %s, whose data would be lost; move them with: slipway nodes drain %s; to lose them instead, stop its agent, and remove the node when it is down",
-				n.Name, p.Key(), n.ID))
+				n.Name, p.Key(), n.ID)
 		}
 	}
 	for _, record := range v.VolumesOn(n.ID) {
 		if record.Moving() { // its copies may have stopped already
-			return done(api.Errorf(api.CodeConflict,
+			return api.Errorf(api.CodeConflict,
 				"the data of %s have not left node %s yet, and would be lost; wait for their move: slipway volumes -a %s",
-				record.Key(), n.Name, record.App))
+				record.Key(), n.Name, record.App)
 		}
 	}
 	_, err = s.propose(ctx, req, "node", state.RemoveNode{Node: n.ID})
-	return done(err)
+	return err
 }
 
 // readNode returns a view and a node in it, named by its ID or its name.

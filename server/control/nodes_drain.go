@@ -13,14 +13,14 @@ import (
 )
 
 // PlanDrain returns what a drain of a node would do to each process that the caller may see.
-func (s *Server) PlanDrain(ctx context.Context, r *pb.NodeRequest) (*pb.Document, error) {
+func (s *Server) PlanDrain(ctx context.Context, r *pb.NodeRequest) (*api.DrainPlan, error) {
 	v, n, err := s.readNode(ctx, r.GetNode())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	plan, err := s.inspector(v).PlanDrain(n.ID)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	visible := []api.DrainMove{}
 	for _, m := range plan.Moves {
@@ -31,7 +31,7 @@ func (s *Server) PlanDrain(ctx context.Context, r *pb.NodeRequest) (*pb.Document
 	plan.Moves = visible
 	plan.Volumes = slices.DeleteFunc(plan.Volumes,
 		func(d api.DrainVolume) bool { return !s.cfg.Callers.Visible(ctx, d.App) })
-	return document(plan, nil)
+	return &plan, nil
 }
 
 // PlanDrain returns what a drain of a node would do to each of its processes, according to the scheduler.

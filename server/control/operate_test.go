@@ -58,7 +58,8 @@ func (c *caller) Actor(context.Context) string { return c.name }
 func (c *caller) Visible(_ context.Context, app api.AppName) bool {
 	return c.apps == nil || slices.Contains(c.apps, app)
 }
-func (c *caller) CanExec(context.Context) bool                         { return true }
+func (c *caller) Needs(context.Context) string                         { return api.RoleViewer }
+func (c *caller) CanExec(context.Context, api.AppName) bool            { return true }
 func (c *caller) IsAdmin(context.Context) bool                         { return c.admin }
 func (c *caller) Pass(context.Context) (token, pass string, link bool) { return c.name, c.pass, c.link }
 func (c *caller) NewToken() (string, []byte) {
@@ -90,22 +91,22 @@ func TestATokenIsMadeOnce(t *testing.T) {
 		t.Errorf("secret %q, stored %+v", first.Secret, stored)
 	}
 	again, err := s.CreateToken(ctx, r)
-	if err = pb.FromError(err); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "shown only once") || again != nil {
+	if api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "shown only once") || again != nil {
 		t.Errorf("the call again: %v %v", again, err)
 	}
 	if tokens := slices.Collect(f.View().Tokens()); len(tokens) != 1 || string(tokens[0].Hash) != "hash1" {
 		t.Errorf("tokens %+v", tokens)
 	}
 	for range 2 { // a repeated call changes nothing
-		if _, err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "ci", RequestId: "q2"}); err != nil {
+		if err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "ci", RequestId: "q2"}); err != nil {
 			t.Error(err)
 		}
 	}
-	if _, err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "ci", RequestId: "q3"}); api.CodeOf(pb.FromError(err)) != api.CodeNotFound {
+	if err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "ci", RequestId: "q3"}); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("a token was deleted twice: %v", err)
 	}
 	f.apply(state.PutToken{Token: state.Token{ID: "j", Name: "join-agent", Role: "join-agent", Hash: []byte("j")}})
-	if _, err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "join-agent"}); api.CodeOf(pb.FromError(err)) != api.CodeConflict {
+	if err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "join-agent"}); api.CodeOf(err) != api.CodeConflict {
 		t.Errorf("a token of machines was deleted: %v", err)
 	}
 }
@@ -120,7 +121,7 @@ func TestABriefJoinTokenLeavesTheLastingOne(t *testing.T) {
 	if stored, ok := f.View().TokenByHash([]byte("hash1")); err != nil || reply.Secret != "slipj_secret1_f1" || !ok || stored.Pins != "f1" {
 		t.Fatalf("%v, stored %+v: %v", reply, stored, err)
 	}
-	if _, err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "join-n4"}); err != nil {
+	if err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "join-n4"}); err != nil {
 		t.Error(err)
 	}
 	if tokens := slices.Collect(f.View().Tokens()); len(tokens) != 1 || string(tokens[0].Hash) != "j" {
@@ -146,7 +147,7 @@ func TestBadTokensAndLabels(t *testing.T) {
 		"too long":       {Name: "x", Role: "viewer", ExpiresSeconds: 1 << 62},
 		"scoped admin":   {Name: "x", Role: "admin", Apps: []string{"shop"}},
 	} {
-		if _, err := s.CreateToken(ctx, r); api.CodeOf(pb.FromError(err)) != api.CodeInvalid {
+		if _, err := s.CreateToken(ctx, r); api.CodeOf(err) != api.CodeInvalid {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -185,8 +186,8 @@ func TestARepeatedDeletionIsTheFirst(t *testing.T) {
 	f := newFixture(t)
 	s, ctx := f.server(&caller{name: "ann"}), t.Context()
 	for _, id := range []string{"q1", "q1", "q2"} {
-		_, err := s.DeleteApp(ctx, &pb.AppRequest{App: "shop", RequestId: id})
-		if want := map[string]api.Code{"q2": api.CodeNotFound}[id]; api.CodeOf(pb.FromError(err)) != want {
+		err := s.DeleteApp(ctx, &pb.AppRequest{App: "shop", RequestId: id})
+		if want := map[string]api.Code{"q2": api.CodeNotFound}[id]; api.CodeOf(err) != want {
 			t.Errorf("deletion %s ends with %v, want %q", id, err, want)
 		}
 		if id == "q1" && len(slices.Collect(f.View().Apps())) > 0 {
@@ -202,32 +203,31 @@ func TestNodesByName(t *testing.T) {
 	s, ctx := f.server(&caller{name: "ann"}), t.Context()
 	f.apply(state.RegisterNode{Node: api.Node{ID: "n4", Name: "host3", Capacity: api.Amount{CPU: 1, Memory: 1}}})
 	for ref, want := range map[string]api.Code{"n3": "", "host2": "", "host3": api.CodeConflict, "host9": api.CodeNotFound, "": api.CodeInvalid} {
-		if _, err := s.GetNode(ctx, &pb.NodeRequest{Node: ref}); api.CodeOf(pb.FromError(err)) != want {
+		if _, err := s.GetNode(ctx, &pb.NodeRequest{Node: ref}); api.CodeOf(err) != want {
 			t.Errorf("node %q: %v, want %q", ref, err, want)
 		}
 	}
 	f.run(api.ServiceSpec{Name: "web", Minimum: 50, Maximum: 200}, "n1")
 	for _, apps := range [][]api.AppName{nil, {"other"}} {
 		s := f.server(&caller{name: "bob", apps: apps})
-		d, err := s.GetNode(ctx, &pb.NodeRequest{Node: "n1"})
+		info, err := s.GetNode(ctx, &pb.NodeRequest{Node: "n1"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		info, err := pb.Unmarshal[api.NodeInfo](d.Json)
 		if want := 1 - len(apps); err != nil || len(info.Processes) != want || info.Used.CPU != 100 {
 			t.Errorf("a token of %v sees %+v: %v", apps, info, err)
 		}
 	}
-	if _, err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n1", RequestId: "q1"}); api.CodeOf(pb.FromError(err)) != api.CodeConflict {
+	if err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n1", RequestId: "q1"}); api.CodeOf(err) != api.CodeConflict {
 		t.Errorf("a node that runs something was removed: %v", err)
 	}
 	f.apply(state.UpdateNode{Node: "n4", Label: map[string]string{"zone": "a"}})
 	for range 2 { // a repeated call changes nothing
-		if _, err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n4", RequestId: "q2"}); err != nil {
+		if err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n4", RequestId: "q2"}); err != nil {
 			t.Error(err)
 		}
 	}
-	if _, err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n4", RequestId: "q3"}); api.CodeOf(pb.FromError(err)) != api.CodeNotFound {
+	if err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n4", RequestId: "q3"}); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("a node was removed twice: %v", err)
 	}
 }

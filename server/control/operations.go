@@ -15,27 +15,27 @@ import (
 func needOperations(v *state.View) error { return needFormat(v, state.FormatOperations) }
 
 // ListOperations lists what the rack is doing for the apps that the caller may see.
-func (s *Server) ListOperations(ctx context.Context, r *pb.OperationRequest) (*pb.Documents, error) {
+func (s *Server) ListOperations(ctx context.Context, r *pb.OperationRequest) ([]api.Operation, error) {
 	v, err := s.read(ctx)
 	if err == nil && r.GetApp() != "" {
 		_, err = s.findApp(ctx, v, r.GetApp())
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	var since time.Time
 	if r.GetAll() {
 		since = s.cfg.Now().Add(-operations.Kept)
 	}
-	return documents(slices.DeleteFunc(operations.List(v, api.AppName(r.GetApp()), since),
-		func(op api.Operation) bool { return !s.cfg.Callers.Visible(ctx, op.App) }), nil)
+	return slices.DeleteFunc(operations.List(v, api.AppName(r.GetApp()), since),
+		func(op api.Operation) bool { return !s.cfg.Callers.Visible(ctx, op.App) }), nil
 }
 
 // GetOperation describes an operation.
-func (s *Server) GetOperation(ctx context.Context, r *pb.OperationRequest) (*pb.Document, error) {
+func (s *Server) GetOperation(ctx context.Context, r *pb.OperationRequest) (*api.Operation, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.findOperation(ctx, v, api.AppName(r.GetApp()), api.OperationID(r.GetId())))
 }
@@ -56,7 +56,7 @@ func (s *Server) findOperation(
 }
 
 // CancelOperation stops an operation, and lets the rack undo what it has begun.
-func (s *Server) CancelOperation(ctx context.Context, r *pb.OperationRequest) (*pb.Document, error) {
+func (s *Server) CancelOperation(ctx context.Context, r *pb.OperationRequest) (*api.Operation, error) {
 	return document(s.cancelOperation(ctx, r))
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // BeginClone creates the clone of an app. The leader fills and deploys it.
-func (s *Server) BeginClone(ctx context.Context, r *pb.CloneAppRequest) (*pb.Document, error) {
+func (s *Server) BeginClone(ctx context.Context, r *pb.CloneAppRequest) (*api.Operation, error) {
 	return document(s.beginClone(ctx, r))
 }
 
@@ -78,7 +78,7 @@ func (s *Server) stepClone(ctx context.Context, id api.OperationID) error {
 		return err
 	case next.Deploy != "":
 		_, err := s.Promote(ctx, &pb.ObjectRequest{App: string(c.App), Id: string(next.Deploy), RequestId: string(id)})
-		return pb.FromError(err)
+		return err
 	case next.Command != nil:
 		_, err := s.propose(ctx, request{actor: c.Author, reason: c.Why}, "", next.Command)
 		return err

@@ -9,7 +9,7 @@ import (
 )
 
 // BeginRestore begins a restore that needs no client any more.
-func (s *Server) BeginRestore(ctx context.Context, r *pb.BeginRestoreRequest) (*pb.Document, error) {
+func (s *Server) BeginRestore(ctx context.Context, r *pb.BeginRestoreRequest) (*api.Operation, error) {
 	return document(s.beginRestore(ctx, r))
 }
 

@@ -17,22 +17,22 @@ const (
 )
 
 // GetCaller describes the token of the caller. If a browser asks, it ends with the pass.
-func (s *Server) GetCaller(ctx context.Context, _ *pb.GetCallerRequest) (*pb.Document, error) {
+func (s *Server) GetCaller(ctx context.Context, _ *pb.GetCallerRequest) (*api.Token, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	id, pass, _ := s.cfg.Callers.Pass(ctx)
 	t, ok := v.Token(id)
 	if !ok {
-		return nil, pb.Error(api.Errorf(api.CodeDenied, "the token was deleted"))
+		return nil, api.Errorf(api.CodeDenied, "the token was deleted")
 	}
 	info := tokenInfo(t)
 	info.Deleted = v.LostApps(t)
 	if p, ok := v.Pass(pass); ok && (info.Expires.IsZero() || p.Expires.Before(info.Expires)) {
 		info.Expires = p.Expires
 	}
-	return document(info, nil)
+	return &info, nil
 }
 
 // OpenConsole creates a link for the caller's browser.
@@ -51,14 +51,14 @@ func (s *Server) openPass(ctx context.Context, p state.Pass, life time.Duration)
 	token, with, link := s.cfg.Callers.Pass(ctx)
 	v := s.cfg.Store.View()
 	if t, ok := v.Token(token); ok && t.Job != nil {
-		return nil, pb.Error(api.Errorf(api.CodeDenied, "a CI job cannot open the console; log in as a person"))
+		return nil, api.Errorf(api.CodeDenied, "a CI job cannot open the console; log in as a person")
 	}
 	switch own, ok := v.Pass(with); {
 	case ok && own.Device != "":
 		p.Parent, with = with, ""
 	case with != "" && (!link || p.Link):
-		return nil, pb.Error(api.Errorf(api.CodeDenied,
-			"a browser cannot let others in; type on your computer: slipway console"))
+		return nil, api.Errorf(api.CodeDenied,
+			"a browser cannot let others in; type on your computer: slipway console")
 	case ok:
 		p.Parent = own.Parent
 	}
@@ -70,18 +70,18 @@ func (s *Server) openPass(ctx context.Context, p state.Pass, life time.Duration)
 		reply.Token, cmd.Hash = s.cfg.Callers.NewToken()
 	}
 	if _, err := s.propose(ctx, s.request(ctx, ""), "pass", cmd); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return reply, nil
 }
 
 // SignOut ends the pass of the caller.
-func (s *Server) SignOut(ctx context.Context, _ *pb.SignOutRequest) (*pb.Empty, error) {
+func (s *Server) SignOut(ctx context.Context, _ *pb.SignOutRequest) error {
 	_, pass, _ := s.cfg.Callers.Pass(ctx)
 	if pass == "" {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid,
-			"a static token does not sign out; to forget a rack, run: slipway context remove NAME"))
+		return api.Errorf(api.CodeInvalid,
+			"a static token does not sign out; to forget a rack, run: slipway context remove NAME")
 	}
 	_, err := s.propose(ctx, s.request(ctx, ""), "pass", state.EndPass{ID: pass})
-	return done(err)
+	return err
 }

@@ -45,10 +45,10 @@ func (s *Server) listedApps(ctx context.Context, name string) (v *state.View, ap
 }
 
 // ListPipelines lists the pipelines of the apps that have one.
-func (s *Server) ListPipelines(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListPipelines(ctx context.Context, r *pb.AppRequest) ([]api.AppPipeline, error) {
 	_, apps, err := s.listedApps(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := []api.AppPipeline{}
 	for _, a := range apps {
@@ -63,11 +63,11 @@ func (s *Server) ListPipelines(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 			list = append(list, p)
 		}
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // SetPipeline replaces the pipeline of an app.
-func (s *Server) SetPipeline(ctx context.Context, r *pb.SetPipelineRequest) (*pb.Empty, error) {
+func (s *Server) SetPipeline(ctx context.Context, r *pb.SetPipelineRequest) error {
 	p, err := pb.Unmarshal[api.Pipeline](r.GetPipeline())
 	if err == nil {
 		err = checkPipeline(&p)
@@ -76,7 +76,7 @@ func (s *Server) SetPipeline(ctx context.Context, r *pb.SetPipelineRequest) (*pb
 		err = needGates(s.cfg.Store.View())
 	}
 	if err != nil {
-		return done(err)
+		return err
 	}
 	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.SetPipeline{App: api.AppName(r.GetApp()), Pipeline: p})
 }
@@ -110,13 +110,13 @@ func checkPipeline(p *api.Pipeline) error {
 }
 
 // FreezeApp begins or ends a freeze.
-func (s *Server) FreezeApp(ctx context.Context, r *pb.FreezeAppRequest) (*pb.Empty, error) {
+func (s *Server) FreezeApp(ctx context.Context, r *pb.FreezeAppRequest) error {
 	if err := needGates(s.cfg.Store.View()); err != nil {
-		return done(err)
+		return err
 	}
 	cmd := state.FreezeApp{App: api.AppName(r.GetApp()), Over: r.GetOver()}
 	if length := time.Duration(r.GetLength()); length < 0 {
-		return done(api.Errorf(api.CodeInvalid, "a freeze cannot last %s", length))
+		return api.Errorf(api.CodeInvalid, "a freeze cannot last %s", length)
 	} else if length > 0 {
 		cmd.Until = s.cfg.Now().Add(length).UTC()
 	}

@@ -57,39 +57,39 @@ func (s *Server) pools(v *state.View) []pools.Pool {
 }
 
 // ListPools lists the pools.
-func (s *Server) ListPools(ctx context.Context, _ *pb.ListPoolsRequest) (*pb.Documents, error) {
+func (s *Server) ListPools(ctx context.Context, _ *pb.ListPoolsRequest) ([]pools.Pool, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return documents(s.pools(v), nil)
+	return s.pools(v), nil
 }
 
 // PutPool sets how a pool fills its nodes, and how it gets them. The pool may have no nodes yet.
-func (s *Server) PutPool(ctx context.Context, r *pb.PutPoolRequest) (*pb.Document, error) {
+func (s *Server) PutPool(ctx context.Context, r *pb.PutPoolRequest) (*pools.Pool, error) {
 	p, err := pb.Unmarshal[pools.Settings](r.GetPool())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	if p.Growth != nil || p.Manual {
 		if err := s.setGrowth(ctx, req, &p); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	if p.TargetGroups != nil {
 		if err := s.setTargets(ctx, req, p.Name, *p.TargetGroups); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	if p.Strategy != "" || p.Growth == nil && !p.Manual && p.TargetGroups == nil {
 		if _, err := s.propose(ctx, req, "pool", state.PutPool{Pool: p.Pool}); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	all := s.pools(v)
 	return document(all[slices.IndexFunc(all, func(one pools.Pool) bool { return one.Name == p.Name })], nil)

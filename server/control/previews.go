@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/managed"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 )
@@ -25,20 +26,20 @@ func (s *Secrets) previewVariables(g *state.GitConnection) (map[string]string, e
 }
 
 // SetPreviews gives the pull requests of an app previews, or ends that.
-func (s *Server) SetPreviews(ctx context.Context, r *pb.SetPreviewsRequest) (*pb.Empty, error) {
+func (s *Server) SetPreviews(ctx context.Context, r *pb.SetPreviewsRequest) error {
 	_, g, err := s.readConnection(ctx, r.GetApp())
 	if err != nil {
-		return done(err)
+		return err
 	}
 	cmd := state.SetPreviews{App: g.App}
 	if len(r.GetSettings()) > 0 {
 		if cmd.Settings, cmd.Sealed, err = s.previewSettings(g, r); err != nil {
-			return done(err)
+			return err
 		}
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "previews", cmd)
 	s.hint(g.Host, g.RepositoryID)
-	return done(err)
+	return err
 }
 
 func (s *Server) previewSettings(
@@ -48,6 +49,13 @@ func (s *Server) previewSettings(
 	old, err2 := s.secrets.previewVariables(g)
 	env, err3 := changedEnv(old, &pb.SetEnvRequest{App: r.GetApp(), Set: r.GetSet(), Unset: r.GetUnset()})
 	set.Max, set.Variables = cmp.Or(set.Max, previewsDefault), slices.Sorted(maps.Keys(env))
+	set.Forks = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(set.Forks))), func(name string) bool {
+		return slices.Contains(r.GetUnset(), name)
+	})
+	set.Visitors = cmp.Or(set.Visitors, cmp.Or(g.Previews, &api.PreviewSettings{}).Visitors)
+	if set.Visitors == api.VisitorsAnyone {
+		set.Visitors = ""
+	}
 	switch err := cmp.Or(err1, err2, err3, checkOptionalName("service", string(set.Service))); {
 	case err != nil:
 		return nil, nil, err
@@ -56,19 +64,50 @@ func (s *Server) previewSettings(
 	case len(set.Seed)+len(set.Mask) > remarkMax:
 		return nil, nil, api.Errorf(api.CodeInvalid, "the commands are longer than %d bytes; call a script", remarkMax)
 	}
+	if err := checkAudience(s.cfg.Store.View(), &set, env); err != nil {
+		return nil, nil, err
+	}
 	sealed, err = seal(s.secrets.keyring, env, "previews/"+string(g.App))
 	return &set, sealed, err
 }
 
+// checkAudience checks who gets previews, their variables, and their pages.
+func checkAudience(v *state.View, set *api.PreviewSettings, env map[string]string) error {
+	for _, name := range set.Forks {
+		if value, ok := env[name]; !ok || api.IsShared(value) || managed.IsReference(value) {
+			return api.Errorf(api.CodeInvalid, "forks can get only variables of previews that have a value of their own, and "+
+				"%.80q is none; set it as NAME=VALUE", name)
+		}
+	}
+	switch {
+	case len(set.Label) > api.ReasonMax || api.CheckReason(set.Label) != nil:
+		return api.Errorf(api.CodeInvalid, "%.80q is not the name of a label", set.Label)
+	case set.Visitors != "" && set.Visitors != api.VisitorsLogin:
+		return api.Errorf(api.CodeInvalid, "the visitors of previews are anyone or login, not %.40q", set.Visitors)
+	case set.Visitors == api.VisitorsLogin && v.Rack().Console == "":
+		return api.Errorf(api.CodeConflict, "visitors log in at the console, which has no public address; an admin can "+
+			"give it one: slipway console publish")
+	}
+	return nil
+}
+
+// variablesFor returns the names of the variables that a preview gets.
+func variablesFor(preview *api.App, set *api.PreviewSettings) []string {
+	if preview.Preview.Fork {
+		return set.Forks
+	}
+	return set.Variables
+}
+
 // ApprovePreview lets one commit of a fork run.
-func (s *Server) ApprovePreview(ctx context.Context, r *pb.GitRunRequest) (*pb.Empty, error) {
+func (s *Server) ApprovePreview(ctx context.Context, r *pb.GitRunRequest) error {
 	_, g, err := s.readConnection(ctx, r.GetApp())
 	if err == nil {
 		req := s.request(ctx, r.GetRequestId())
 		_, err = s.propose(ctx, req, "approve",
 			state.ApprovePull{App: g.App, Number: int(r.GetPull()), Commit: r.GetCommit(), By: req.actor})
 	}
-	return done(err)
+	return err
 }
 
 // previewsOf returns the connection of a run, if it still has previews.
@@ -124,9 +163,10 @@ func (s *Server) renewPreview(ctx context.Context, run *api.GitRun) error {
 		}
 	}
 	env, err := s.secrets.previewVariables(g)
-	if err != nil || a.Preview.Fork {
+	if err != nil {
 		return err
 	}
+	maps.DeleteFunc(env, func(name, _ string) bool { return !slices.Contains(variablesFor(a, g.Previews), name) })
 	return s.setVariables(ctx, a.Name, env)
 }
 
@@ -151,7 +191,7 @@ func (s *Server) ImportIntoPreview(ctx context.Context, run *api.GitRun) error {
 // StartPreview deploys the imported build.
 func (s *Server) StartPreview(ctx context.Context, run *api.GitRun) error {
 	_, err := s.Promote(ctx, &pb.ObjectRequest{App: string(run.Target), RequestId: "start/" + string(run.Build)})
-	return pb.FromError(err)
+	return err
 }
 
 // RunPreviewHook starts the command that masks or seeds the data of a preview.
@@ -178,7 +218,7 @@ func (s *Server) RunPreviewHook(ctx context.Context, run *api.GitRun) error {
 	}
 	_, err = s.Run(ctx, &pb.RunRequest{App: string(a.Name), Service: string(service), Detach: true,
 		Command: []string{"sh", "-ec", command}, RequestId: fmt.Sprint("hook/", a.Release)})
-	return pb.FromError(err)
+	return err
 }
 
 // BackUpPreview starts one backup of each database of a preview that was filled from a backup, unless the caller has.
@@ -198,7 +238,7 @@ func (s *Server) BackUpPreview(ctx context.Context, run *api.GitRun) error {
 			continue
 		}
 		if _, err := s.CreateBackup(ctx, &pb.ObjectRequest{App: string(a.Name), Id: r.Name()}); err != nil {
-			return pb.FromError(err)
+			return err
 		}
 	}
 	return nil

@@ -22,19 +22,19 @@ const (
 const commandMax = 64 << 10
 
 // ListProcesses lists the processes of an app, or of all apps that the caller may see.
-func (s *Server) ListProcesses(ctx context.Context, r *pb.ListProcessesRequest) (*pb.Documents, error) {
+func (s *Server) ListProcesses(ctx context.Context, r *pb.ListProcessesRequest) ([]api.ProcessInfo, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	processes := v.Processes()
 	if r.GetApp() != "" {
 		a, err := s.findApp(ctx, v, r.GetApp())
 		if err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 		if _, _, err := findService(v, a, r.GetService()); err != nil && r.GetService() != "" {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 		processes, r.Service = v.ProcessesOfApp(a.Name), serviceName(v, a, r.GetService())
 	}
@@ -50,7 +50,7 @@ func (s *Server) ListProcesses(ctx context.Context, r *pb.ListProcessesRequest) 
 		}
 		out = append(out, info)
 	}
-	return documents(out, nil)
+	return out, nil
 }
 
 func (s *Server) loads() map[api.ProcessID]api.Load {
@@ -67,33 +67,33 @@ func wantedProcess(v *state.View, p *api.Process, r *pb.ListProcessesRequest) bo
 }
 
 // GetProcess describes one process, live or ended.
-func (s *Server) GetProcess(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) GetProcess(ctx context.Context, r *pb.ObjectRequest) (*api.ProcessInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	p, err := findProcess(v, a, r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	info := processInfo(v, p)
 	info.Command = s.commands(ctx, v)(p)
-	return document(info, nil)
+	return &info, nil
 }
 
 // StopProcess stops a process. If it is a copy of a service, another one replaces it.
-func (s *Server) StopProcess(ctx context.Context, r *pb.ObjectRequest) (*pb.Empty, error) {
+func (s *Server) StopProcess(ctx context.Context, r *pb.ObjectRequest) error {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	p, err := findProcess(v, a, r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	_, err = s.propose(ctx, req, "stop", state.StopProcess{Process: p.ID, Reason: "stopped by " + req.actor})
-	return done(err)
+	return err
 }
 
 // findProcess returns a process of an app.
@@ -109,21 +109,21 @@ func findProcess(v *state.View, a *api.App, id string) (*api.Process, error) {
 }
 
 // Run creates a one-off. It continues when its client disconnects, unless nobody is attached to it for a minute.
-func (s *Server) Run(ctx context.Context, r *pb.RunRequest) (*pb.Document, error) {
+func (s *Server) Run(ctx context.Context, r *pb.RunRequest) (*api.ProcessInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if a.Deleting {
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name))
+		return nil, api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
 	req := s.request(ctx, r.GetRequestId())
 	p, err := s.newRun(v, a, r, req)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if _, err := s.propose(ctx, req, "process", state.CreateProcess{Process: *p}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return s.GetProcess(ctx, &pb.ObjectRequest{App: r.GetApp(), Id: string(p.ID)})
 }
@@ -311,7 +311,7 @@ func (s *Server) commands(ctx context.Context, v *state.View) func(*api.Process)
 			if err != nil {
 				return "" // a lost key must not make the list unreadable
 			}
-			if len(words) > 1 && !s.cfg.Callers.CanExec(ctx) {
+			if len(words) > 1 && !s.cfg.Callers.CanExec(ctx, p.App) {
 				words = []string{words[0], "..."}
 			}
 			return strings.Join(words, " ")

@@ -14,12 +14,12 @@ import (
 
 // Propose stores a change that acts when a person has approved it. Until then, nothing of it is in the app: a release
 // would go out with the next deployment of anybody.
-func (s *Server) Propose(ctx context.Context, r *pb.ProposeRequest) (*pb.Document, error) {
+func (s *Server) Propose(ctx context.Context, r *pb.ProposeRequest) (*api.Proposal, error) {
 	return document(s.createProposal(ctx, r, true))
 }
 
 // PromoteFrom stores the promotion of the images of another app, which waits only for the gates of the app.
-func (s *Server) PromoteFrom(ctx context.Context, r *pb.ProposeRequest) (*pb.Document, error) {
+func (s *Server) PromoteFrom(ctx context.Context, r *pb.ProposeRequest) (*api.Proposal, error) {
 	return document(s.createProposal(ctx, r, false))
 }
 
@@ -54,7 +54,7 @@ func (s *Server) createProposal(ctx context.Context, r *pb.ProposeRequest, asked
 		}
 	}
 	if err := s.describe(ctx, v, a, p); err != nil {
-		if !p.Private || s.cfg.Callers.CanExec(ctx) {
+		if !p.Private || s.cfg.Callers.CanExec(ctx, p.App) {
 			return none, err
 		}
 		p.Problem = clipped(err.Error()) // even whether there is one tells something about the values
@@ -161,11 +161,24 @@ func (s *Server) otherNames(ctx context.Context, v *state.View) []string {
 	return nil
 }
 
+// claimedNames is otherNames with the address and the user name of a person. Nobody may have verified them, so they
+// count only against that person.
+func (s *Server) claimedNames(ctx context.Context, v *state.View) []string {
+	names := s.otherNames(ctx, v)
+	id, _, _ := s.cfg.Callers.Pass(ctx)
+	if t, ok := v.Token(id); ok && t.Person != nil {
+		if p, ok := v.Person(*t.Person); ok {
+			names = append(names, p.Names...)
+		}
+	}
+	return names
+}
+
 // ListProposals lists proposals without their differences.
-func (s *Server) ListProposals(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListProposals(ctx context.Context, r *pb.AppRequest) ([]api.Proposal, error) {
 	v, apps, err := s.listedApps(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := []api.Proposal{}
 	for _, a := range apps {
@@ -176,16 +189,17 @@ func (s *Server) ListProposals(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 		}
 	}
 	slices.SortStableFunc(list, func(a, b api.Proposal) int { return b.Created.Compare(a.Created) })
-	return documents(list, nil)
+	return list, nil
 }
 
-// GetProposal describes a proposal.
-func (s *Server) GetProposal(ctx context.Context, r *pb.GetProposalRequest) (*pb.Document, error) {
+// GetProposal describes a proposal, with the commits that it brings.
+func (s *Server) GetProposal(ctx context.Context, r *pb.GetProposalRequest) (*api.Proposal, error) {
 	v, p, err := s.readProposal(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	shown := s.proposalInfo(ctx, v, p)
+	shown.Commits = s.commitsOf(ctx, v, &shown)
 	if r.GetReveal() {
 		shown.Change.Set, err = s.proposedValues(p)
 	}
@@ -222,7 +236,7 @@ func (s *Server) proposalInfo(ctx context.Context, v *state.View, stored *state.
 		if why := v.Stale(stored, now); why != "" { // the leader is about to record that
 			p.Status, p.Cause = api.ProposalStale, why
 		} else {
-			p.Gates = append(v.Gates(stored, now), s.rackGate(stored, !p.Private || s.cfg.Callers.CanExec(ctx))...)
+			p.Gates = append(v.Gates(stored, now), s.rackGate(stored, !p.Private || s.cfg.Callers.CanExec(ctx, p.App))...)
 		}
 	}
 	if p.WhatIf != nil {
@@ -231,7 +245,7 @@ func (s *Server) proposalInfo(ctx context.Context, v *state.View, stored *state.
 			return !s.cfg.Callers.Visible(ctx, x.App)
 		})
 	}
-	if !p.Private || s.cfg.Callers.CanExec(ctx) {
+	if !p.Private || s.cfg.Callers.CanExec(ctx, p.App) {
 		return p
 	}
 	p.WhatIf, p.Problem = nil, ""
@@ -249,34 +263,34 @@ func (s *Server) proposalInfo(ctx context.Context, v *state.View, stored *state.
 }
 
 // ApproveProposal opens the gate of the second person. Apply refuses a stale proposal, and those with a part in it.
-func (s *Server) ApproveProposal(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) ApproveProposal(ctx context.Context, r *pb.ObjectRequest) (*api.Proposal, error) {
 	v, p, err := s.readProposal(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	id, _, _ := s.cfg.Callers.Pass(ctx)
 	if t, ok := v.Token(id); ok && t.Job != nil {
-		return nil, pb.Error(api.Errorf(api.CodeDenied, "a CI job cannot approve proposal %s; ask a person", p.ID))
+		return nil, api.Errorf(api.CodeDenied, "a CI job cannot approve proposal %s; ask a person", p.ID)
 	}
 	if p.Problem != "" {
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "proposal %s cannot be carried out: %s", p.ID, p.Problem))
+		return nil, api.Errorf(api.CodeConflict, "proposal %s cannot be carried out: %s", p.ID, p.Problem)
 	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "approval",
-		state.ApproveProposal{Proposal: p.Key(), Names: s.otherNames(ctx, v)}); err != nil {
-		return nil, pb.Error(err)
+		state.ApproveProposal{Proposal: p.Key(), Names: s.claimedNames(ctx, v)}); err != nil {
+		return nil, err
 	}
 	return document(s.shownProposal(ctx, p.App, p.ID))
 }
 
 // RejectProposal ends a proposal without its change. A proposer can end only its own.
-func (s *Server) RejectProposal(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) RejectProposal(ctx context.Context, r *pb.ObjectRequest) (*api.Proposal, error) {
 	_, p, err := s.readProposal(ctx, r.GetApp(), r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
-	if p.Author != req.actor && !s.cfg.Callers.CanExec(ctx) {
-		return nil, pb.Error(api.Errorf(api.CodeDenied, "proposal %s is of %s; ask a deployer to reject it", p.ID, p.Author))
+	if p.Author != req.actor && !s.cfg.Callers.CanExec(ctx, p.App) {
+		return nil, api.Errorf(api.CodeDenied, "proposal %s is of %s; ask a deployer to reject it", p.ID, p.Author)
 	}
 	cause := "rejected by " + req.actor
 	if req.reason != "" {
@@ -284,7 +298,7 @@ func (s *Server) RejectProposal(ctx context.Context, r *pb.ObjectRequest) (*pb.D
 	}
 	if _, err := s.propose(ctx, req, "rejection",
 		state.EndProposal{Proposal: p.Key(), Status: api.ProposalRejected, Cause: cause}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	s.stalled.Delete(p.Key())
 	return document(s.shownProposal(ctx, p.App, p.ID))

@@ -47,15 +47,11 @@ func TestAProposalThatIsTriedAgainSaysWhyAndHoldsUpNoOther(t *testing.T) {
 		later := func(id string) api.Proposal {
 			t.Helper()
 			time.Sleep(5 * time.Second) // virtual time
-			doc, err := s.GetProposal(t.Context(), &pb.GetProposalRequest{App: "shop", Id: id})
+			p, err := s.GetProposal(t.Context(), &pb.GetProposalRequest{App: "shop", Id: id})
 			if err != nil {
 				t.Fatal(err)
 			}
-			p, err := pb.Unmarshal[api.Proposal](doc.GetJson())
-			if err != nil {
-				t.Fatal(err)
-			}
-			return p
+			return *p
 		}
 		if p := later("P2"); p.Status != api.ProposalDone {
 			t.Errorf("the other proposal: %v", p.Unfinished())

@@ -8,10 +8,10 @@ import (
 )
 
 // GetRack describes the rack.
-func (s *Server) GetRack(ctx context.Context, _ *pb.GetRackRequest) (*pb.Document, error) {
+func (s *Server) GetRack(ctx context.Context, _ *pb.GetRackRequest) (*api.RackInfo, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	rack := v.Rack()
 	info := api.RackInfo{
@@ -23,7 +23,7 @@ func (s *Server) GetRack(ctx context.Context, _ *pb.GetRackRequest) (*pb.Documen
 	}
 	troubles, err := s.visibleTroubles(ctx, v, "")
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	info.Troubles = len(troubles)
 	ready := 0
@@ -48,5 +48,5 @@ func (s *Server) GetRack(ctx context.Context, _ *pb.GetRackRequest) (*pb.Documen
 	for range v.LiveProcesses() {
 		info.Processes++
 	}
-	return document(info, nil)
+	return &info, nil
 }

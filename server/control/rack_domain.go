@@ -12,25 +12,25 @@ import (
 )
 
 // SetRackDomain gives the rack another domain, or ends the redirects of a former one.
-func (s *Server) SetRackDomain(ctx context.Context, r *pb.RackDomainRequest) (*pb.Empty, error) {
+func (s *Server) SetRackDomain(ctx context.Context, r *pb.RackDomainRequest) error {
 	v, err := s.read(ctx)
 	if err == nil {
 		err = needFormat(v, state.FormatHeld)
 	}
 	if err != nil {
-		return done(err)
+		return err
 	}
 	domain, err := idna.Registration.ToASCII(strings.ToLower(strings.TrimSuffix(r.GetDomain(), ".")))
 	if err != nil || len(domain) > rackDomainMax {
-		return done(api.Errorf(api.CodeInvalid, "%.100q is not a domain of at most %d letters, such as apps.example.com",
-			r.GetDomain(), rackDomainMax))
+		return api.Errorf(api.CodeInvalid, "%.100q is not a domain of at most %d letters, such as apps.example.com",
+			r.GetDomain(), rackDomainMax)
 	}
 	var cmd state.Command = state.SetDomain{Domain: domain}
 	if r.GetForget() {
 		cmd = state.ForgetDomain{Domain: domain}
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "domain", cmd)
-	return done(err)
+	return err
 }
 
 // rackDomainMax leaves room in a host name for the names of an app and a service.

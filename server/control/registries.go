@@ -16,34 +16,34 @@ const (
 )
 
 // ListRegistries lists the registries that builds pull from with a login, without the passwords.
-func (s *Server) ListRegistries(ctx context.Context, _ *pb.ListRegistriesRequest) (*pb.Documents, error) {
+func (s *Server) ListRegistries(ctx context.Context, _ *pb.ListRegistriesRequest) ([]api.Registry, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := []api.Registry{}
 	for r := range v.Registries() {
 		list = append(list, registryInfo(r))
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // PutRegistry stores the login of a registry. It does not check the login; the next build does.
-func (s *Server) PutRegistry(ctx context.Context, r *pb.PutRegistryRequest) (*pb.Document, error) {
+func (s *Server) PutRegistry(ctx context.Context, r *pb.PutRegistryRequest) (*api.Registry, error) {
 	server, err := api.RegistryServer(r.GetServer())
 	if err == nil {
 		err = checkLogin(server, r.GetUsername(), r.GetPassword())
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record := state.Registry{Server: server, Username: r.GetUsername()}
 	if err := s.secrets.SealRegistry(&record, r.GetPassword()); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "registry", state.PutRegistry{Registry: record})
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if stored, ok := s.cfg.Store.View().Registry(server); ok {
 		record = *stored
@@ -65,13 +65,13 @@ func checkLogin(server, username, password string) error {
 }
 
 // RemoveRegistry removes the login of a registry.
-func (s *Server) RemoveRegistry(ctx context.Context, r *pb.RemoveRegistryRequest) (*pb.Empty, error) {
+func (s *Server) RemoveRegistry(ctx context.Context, r *pb.RemoveRegistryRequest) error {
 	server, err := api.RegistryServer(r.GetServer())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "registry", state.RemoveRegistry{Server: server})
-	return done(err)
+	return err
 }
 
 func registryInfo(r *state.Registry) api.Registry {

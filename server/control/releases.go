@@ -11,10 +11,10 @@ import (
 )
 
 // ListReleases lists the releases of an app, newest first.
-func (s *Server) ListReleases(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListReleases(ctx context.Context, r *pb.AppRequest) ([]api.ReleaseInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	releases := []api.ReleaseInfo{}
 	for release := range v.Releases(a.Name) {
@@ -22,18 +22,18 @@ func (s *Server) ListReleases(ctx context.Context, r *pb.AppRequest) (*pb.Docume
 		info.Manifest = "" // only GetRelease has it: a list of manifests is long
 		releases = append(releases, info)
 	}
-	return documents(releases, nil)
+	return releases, nil
 }
 
 // GetRelease describes one release; "" is the newest.
-func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.ReleaseInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	release, err := findRelease(v, a, r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	info := releaseInfo(v, a, release)
 	if info.Notes, err = s.deployNotes(ctx, release); err != nil || release.Manifest == "" {
@@ -48,11 +48,11 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*pb.Docum
 
 // Promote deploys a release; "" is the newest. It refuses a release that is older than the active one. To go back, use
 // Rollback, which creates a new release and so keeps the order.
-func (s *Server) Promote(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) Promote(ctx context.Context, r *pb.ObjectRequest) (*api.Deployment, error) {
 	return s.promoteWith(ctx, r, false)
 }
 
-func (s *Server) promoteWith(ctx context.Context, r *pb.ObjectRequest, rehearse bool) (*pb.Document, error) {
+func (s *Server) promoteWith(ctx context.Context, r *pb.ObjectRequest, rehearse bool) (*api.Deployment, error) {
 	req := s.request(ctx, r.GetRequestId())
 	asked := api.Deployment{ID: req.ids.Deployment(), Author: req.actor, Rehearsal: rehearsalIf(rehearse)}
 	var d *api.Deployment
@@ -60,7 +60,7 @@ func (s *Server) promoteWith(ctx context.Context, r *pb.ObjectRequest, rehearse 
 		d, overtaken, err = s.promote(ctx, r, req, asked, "deployment/"+try)
 		return overtaken, err
 	})
-	return document(d, err)
+	return d, err
 }
 
 // promote is one attempt of Promote. step is the name of its command.

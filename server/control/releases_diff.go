@@ -22,14 +22,14 @@ const (
 
 // DiffReleases returns what differs between two releases of an app. By default, this is what promoting the newest one
 // would change. It shows values of the environment only on request.
-func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*pb.Document, error) {
+func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*api.ReleaseDiff, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	to, err := findRelease(v, a, r.GetTo())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	from := &api.Release{App: a.Name} // before the first promotion, everything is new
 	if ref := r.GetFrom(); ref != "" || a.Release != "" {
@@ -37,7 +37,7 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 			ref = string(a.Release)
 		}
 		if from, err = findRelease(v, a, ref); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	diff := api.ReleaseDiff{
@@ -47,14 +47,14 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 	}
 	before, err := s.releaseValues(from)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	after, err := s.releaseValues(to)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	diff.Env = diffValues(before, after, r.GetReveal())
-	return document(diff, nil)
+	return &diff, nil
 }
 
 // diffValues lists what differs between two maps: first added, then changed, then removed values, each sorted by name.

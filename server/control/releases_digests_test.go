@@ -89,11 +89,7 @@ configs:
 			t.Errorf("%s: %v are the same, want %v", c.what, same, c.same)
 		}
 	}
-	d, err := s.Rollback(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(first)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	back, err := pb.Unmarshal[api.Deployment](d.GetJson())
+	back, err := s.Rollback(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(first)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,11 +101,7 @@ configs:
 // release sets a variable, and returns the release that this creates with the given build.
 func (r *racingStore) release(s *control.Server, build, name, value string) api.ReleaseID {
 	r.t.Helper()
-	d, err := s.SetEnv(r.t.Context(), &pb.SetEnvRequest{App: "shop", Build: build, Set: map[string]string{name: value}})
-	if err != nil {
-		r.t.Fatal(pb.FromError(err))
-	}
-	info, err := pb.Unmarshal[api.ReleaseInfo](d.GetJson())
+	info, err := s.SetEnv(r.t.Context(), &pb.SetEnvRequest{App: "shop", Build: build, Set: map[string]string{name: value}})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -138,17 +130,16 @@ func TestAKeptProcessSaysSo(t *testing.T) {
 	}
 	s := f.server(&caller{name: "ann"})
 	for _, release := range []string{"", "R1", "R2"} {
-		docs, err := s.ListProcesses(t.Context(), &pb.ListProcessesRequest{App: "shop", Release: release})
+		list, err := s.ListProcesses(t.Context(), &pb.ListProcessesRequest{App: "shop", Release: release})
 		if err != nil {
 			t.Fatal(err)
 		}
-		list, err := pb.List[api.ProcessInfo](docs)
-		if err != nil || len(list) != 1 || list[0].Release != "R2" || list[0].KeptFrom != "R1" {
+		if len(list) != 1 || list[0].Release != "R2" || list[0].KeptFrom != "R1" {
 			t.Errorf("processes of release %q: %+v, %v", release, list, err)
 		}
 	}
 	d, err := s.GetWhy(t.Context(), &pb.ObjectRequest{App: "shop", Id: "p1"})
-	if err != nil || !strings.Contains(string(d.GetJson()), "was kept: nothing of it changed up to release R2 (v2)") {
-		t.Errorf("why: %s, %v", d.GetJson(), err)
+	if err != nil || !strings.Contains(fmt.Sprint(d), "was kept: nothing of it changed up to release R2 (v2)") {
+		t.Errorf("why: %+v, %v", d, err)
 	}
 }

@@ -28,12 +28,12 @@ func TestADeployTellsWhatTheRackLeavesOut(t *testing.T) {
 		`service web does not follow the target "sum(jobs", which is no PromQL: 1:9: parse error: unclosed left parenthesis`,
 		"timer clean does not run yet: this release is older than the rack's support for timers; deploy again",
 	}
-	doc, err := s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop"})
+	info, err := s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if info, err := pb.Unmarshal[api.ReleaseInfo](doc.GetJson()); err != nil || !slices.Equal(info.Notes, want) {
-		t.Errorf("the release has the notes %q, %v", info.Notes, err)
+	if !slices.Equal(info.Notes, want) {
+		t.Errorf("the release has the notes %q", info.Notes)
 	}
 	if _, err := s.Promote(t.Context(), &pb.ObjectRequest{App: "shop"}); err == nil || !strings.Contains(err.Error(), want[0]) {
 		t.Errorf("a service that would look for its database in vain is deployed: %v", err)
@@ -44,10 +44,7 @@ func TestADeployTellsWhatTheRackLeavesOut(t *testing.T) {
 	if _, err := s.Promote(t.Context(), &pb.ObjectRequest{App: "shop"}); err != nil {
 		t.Fatal(err)
 	}
-	if doc, err = s.GetWhy(t.Context(), &pb.ObjectRequest{App: "shop"}); err != nil {
-		t.Fatal(err)
-	}
-	why, err := pb.Unmarshal[api.Why](doc.GetJson())
+	why, err := s.GetWhy(t.Context(), &pb.ObjectRequest{App: "shop"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,16 +56,16 @@ func TestADeployTellsWhatTheRackLeavesOut(t *testing.T) {
 	if err := set(s, t.Context(), "DATABASE_URL", "postgres://db.example/shop", ""); err != nil {
 		t.Fatal(err)
 	}
-	doc, err = s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop"})
-	if info, _ := pb.Unmarshal[api.ReleaseInfo](doc.GetJson()); err != nil || !slices.Equal(info.Notes, want[2:]) {
+	info, err = s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop"})
+	if err != nil || !slices.Equal(info.Notes, want[2:]) {
 		t.Errorf("with a URL the notes are %q, %v", info.Notes, err)
 	}
 	// In Convox v3, every service gets all variables. So a note lists those that no service gets here.
 	if err := set(s, t.Context(), "MAIL_KEY", "secret", ""); err != nil {
 		t.Fatal(err)
 	}
-	doc, err = s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop"})
-	if info, _ := pb.Unmarshal[api.ReleaseInfo](doc.GetJson()); err != nil || !slices.ContainsFunc(info.Notes, func(n string) bool {
+	info, err = s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop"})
+	if err != nil || !slices.ContainsFunc(info.Notes, func(n string) bool {
 		return strings.HasPrefix(n, "no service gets MAIL_KEY: ")
 	}) {
 		t.Errorf("with a variable that no service declares the notes are %q, %v", info.Notes, err)
@@ -91,11 +88,7 @@ services:
 `, images)
 	lacking := func(id api.ReleaseID) bool {
 		t.Helper()
-		doc, err := s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(id)})
-		if err != nil {
-			t.Fatal(pb.FromError(err))
-		}
-		info, err := pb.Unmarshal[api.ReleaseInfo](doc.GetJson())
+		info, err := s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(id)})
 		if err != nil {
 			t.Fatal(err)
 		}

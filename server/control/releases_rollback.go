@@ -13,29 +13,29 @@ import (
 
 // Rollback creates a new release with the build of an old one, and deploys it. It gets the environment of the old one
 // too, unless the request is for the code alone.
-func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if r.GetId() == "" {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "no release is named; list them with: slipway releases -a %s",
-			a.Name))
+		return nil, api.Errorf(api.CodeInvalid, "no release is named; list them with: slipway releases -a %s",
+			a.Name)
 	}
 	old, err := findRelease(v, a, r.GetId())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if err := checkPlaces(v, old, ""); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	back := api.ProposedChange{Kind: api.ProposeRollback, Release: old.ID, CodeOnly: r.GetCodeOnly()}
 	release, err := s.rolledBack(v, a, old, back.CodeOnly, req)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(s.deployBack(ctx, release, req, back))
+	return s.deployBack(ctx, release, req, back)
 }
 
 // rolledBack returns the release that a rollback to an old one creates.

@@ -109,26 +109,19 @@ func (s *Server) findApp(ctx context.Context, v *state.View, name string) (*api.
 	return nil, api.NotFoundSee("app", name, known, "slipway apps")
 }
 
-// document answers with one object.
-func document(noun any, err error) (*pb.Document, error) {
+// document returns the answer of a call that has one object.
+func document[T any](noun T, err error) (*T, error) {
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return pb.Doc(noun), nil
+	return &noun, nil
 }
 
-// documents answers with a list of objects.
-func documents[T any](nouns []T, err error) (*pb.Documents, error) {
-	if err != nil {
-		return nil, pb.Error(err)
+// copiesOf returns the answer of a call that has a list of stored objects.
+func copiesOf[T any](stored []*T) []T {
+	out := make([]T, len(stored))
+	for i, one := range stored {
+		out[i] = *one
 	}
-	return pb.Docs(nouns), nil
-}
-
-// done answers without content.
-func done(err error) (*pb.Empty, error) {
-	if err != nil {
-		return nil, pb.Error(err)
-	}
-	return &pb.Empty{}, nil
+	return out
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // ListResources lists the resources in the manifest of the current release, and earlier ones that still have data.
-func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) ([]api.ResourceInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
 		return s.managedOfDeleted(ctx, r.GetApp(), err)
@@ -22,29 +22,29 @@ func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 	out := []api.ResourceInfo{}
 	release, ok := currentRelease(v, a)
 	if !ok {
-		return documents(out, nil)
+		return out, nil
 	}
 	secrets, err := s.secrets.Release(release)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	m, err := manifest.Load(release.Manifest, s.optionsOf(release, manifest.Options{
 		Env: secrets.Env, Passwords: secrets.Resources, SkipRequired: true, AllowPrivileged: true,
 	}))
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	for i := range m.Resources {
 		info := resourceInfo(v, a, &m.Resources[i])
 		if err := s.renewInfo(v, a, &info); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
-		if !s.cfg.Callers.CanExec(ctx) {
+		if !s.cfg.Callers.CanExec(ctx, a.Name) {
 			info.URL, info.ReadURL = "", ""
 		}
 		if spec := sharedResource(v, a); spec != nil && spec.Name == info.Service {
 			if info.Apps, _, err = s.visibleAppsUsing(ctx, v, api.ServiceKey{App: a.Name, Service: spec.Name}); err != nil {
-				return nil, pb.Error(err)
+				return nil, err
 			}
 		}
 		out = append(out, info)
@@ -59,7 +59,7 @@ func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) (*pb.Docum
 					Place: api.PlaceRack})
 		}
 	}
-	return documents(s.managedResources(ctx, v, a, release, out))
+	return s.managedResources(ctx, v, a, release, out)
 }
 
 func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceInfo {
@@ -151,35 +151,35 @@ func (s *Server) waitStopped(ctx context.Context, v *state.View, k api.ServiceKe
 }
 
 // DeleteResource deletes the data of a resource that is no longer in the manifest.
-func (s *Server) DeleteResource(ctx context.Context, r *pb.ObjectRequest) (*pb.Empty, error) {
+func (s *Server) DeleteResource(ctx context.Context, r *pb.ObjectRequest) error {
 	if known, err := s.deleteManaged(ctx, r); known || err != nil {
-		return done(err)
+		return err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return done(s.repeated(req, "resource", err))
+		return s.repeated(req, "resource", err)
 	}
 	key := api.ServiceKey{App: a.Name, Service: serviceInRack(v, a, api.ResourceName(r.GetId()))}
 	if _, used := v.Spec(v.TargetRelease(a), key.Service); used {
 		if loss := lossOf(v, key); loss != nil {
-			return nil, pb.Error(api.Errorf(api.CodeConflict, "resource %s is in the manifest, and %s", r.GetId(), loss))
+			return api.Errorf(api.CodeConflict, "resource %s is in the manifest, and %s", r.GetId(), loss)
 		}
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
-			"resource %s is in the manifest of app %s, and its data is in use; remove it from the manifest and deploy, then delete it; that deletes its backups too", r.GetId(), a.Name))
+		return api.Errorf(api.CodeConflict,
+			"resource %s is in the manifest of app %s, and its data is in use; remove it from the manifest and deploy, then delete it; that deletes its backups too", r.GetId(), a.Name)
 	}
 	if v, err = s.waitStopped(ctx, v, key); err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	records := v.VolumesOf(key)
 	if len(records) == 0 {
-		return done(s.repeated(req, "resource",
-			api.NotFoundSee("data of resource", r.GetId(), nil, "slipway resources -a "+string(a.Name))))
+		return s.repeated(req, "resource",
+			api.NotFoundSee("data of resource", r.GetId(), nil, "slipway resources -a "+string(a.Name)))
 	}
 	cmd := state.PurgeService{Key: key}
 	for range state.Directories(records) {
 		cmd.Processes = append(cmd.Processes, req.ids.Process())
 	}
 	_, err = s.propose(ctx, req, "resource", cmd)
-	return done(err)
+	return err
 }

@@ -30,12 +30,12 @@ type move struct {
 }
 
 // MoveResource takes one step of a move, and describes it.
-func (s *Server) MoveResource(ctx context.Context, r *pb.MoveResourceRequest) (*pb.Document, error) {
+func (s *Server) MoveResource(ctx context.Context, r *pb.MoveResourceRequest) (*managed.Move, error) {
 	leave := s.movers.enter(api.AppName(r.GetApp()), "", s.cfg.Now)
 	defer leave()
 	m, err := s.readMove(ctx, r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	steps := map[managed.MoveStep]func(context.Context, *move, *pb.MoveResourceRequest) error{
 		"":                 func(context.Context, *move, *pb.MoveResourceRequest) error { return nil },
@@ -44,13 +44,13 @@ func (s *Server) MoveResource(ctx context.Context, r *pb.MoveResourceRequest) (*
 	}
 	step := steps[managed.MoveStep(r.GetStep())]
 	if step == nil {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "a move has no step %.80q", r.GetStep()))
+		return nil, api.Errorf(api.CodeInvalid, "a move has no step %.80q", r.GetStep())
 	}
 	if err := step(ctx, m, r); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if m, err = s.readMove(ctx, r); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(m.Move, nil)
 }

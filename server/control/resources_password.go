@@ -13,21 +13,21 @@ import (
 
 // ChangePassword begins to change the password of a resource, or ends or undoes the change in progress. The leader does
 // the rest.
-func (s *Server) ChangePassword(ctx context.Context, r *pb.ChangePasswordRequest) (*pb.Document, error) {
+func (s *Server) ChangePassword(ctx context.Context, r *pb.ChangePasswordRequest) (*api.VolumeRecord, error) {
 	v, a, spec, err := s.readDatabase(ctx, r.GetApp(), r.GetResource())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if spec.OwnLogin {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
+		return nil, api.Errorf(api.CodeConflict,
 			"resource %s has its login from the manifest, so the rack cannot tell services a new password; for a cache, change it "+
 				"there; for a database, add a resource with another name and copy the data there: slipway resources copy",
-			spec.Name.Resource()))
+			spec.Name.Resource())
 	}
 	req, key := s.request(ctx, r.GetRequestId()), api.ServiceKey{App: a.Name, Service: spec.Name}
 	record, err := recordOf(v, key)
 	if err != nil || v.Succeeded(req.commandID("password")) || r.GetStep() == "" && changing(record) {
-		return document(record, err)
+		return record, err
 	}
 	record, _ = v.Volume(a.Name, record.ID) // with its secrets
 	cmd, err := s.passwordCommand(ctx, v, record, r.GetStep())
@@ -35,9 +35,9 @@ func (s *Server) ChangePassword(ctx context.Context, r *pb.ChangePasswordRequest
 		_, err = s.propose(ctx, req, "password", cmd)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return document(recordOf(s.cfg.Store.View(), key))
+	return recordOf(s.cfg.Store.View(), key)
 }
 
 func changing(r *api.VolumeRecord) bool { return r.Password != nil && !r.Password.Phase.Ended() }

@@ -18,15 +18,7 @@ func resources(t *testing.T, s *control.Server) []api.ResourceInfo {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var out []api.ResourceInfo
-	for _, doc := range found.GetJson() {
-		one, err := pb.Unmarshal[api.ResourceInfo](doc)
-		if err != nil {
-			t.Fatal(err)
-		}
-		out = append(out, one)
-	}
-	return out
+	return found
 }
 
 // TestADatabaseKeepsItsPassword: a database keeps its password in every later release, because its data accept no

@@ -13,8 +13,8 @@ import (
 )
 
 // UpgradeResource starts to copy the data of a database into another version, which then takes its place.
-func (s *Server) UpgradeResource(ctx context.Context, r *pb.UpgradeResourceRequest) (*pb.Document, error) {
-	return document(s.upgradeResource(ctx, r))
+func (s *Server) UpgradeResource(ctx context.Context, r *pb.UpgradeResourceRequest) (*api.VolumeRecord, error) {
+	return s.upgradeResource(ctx, r)
 }
 
 func (s *Server) upgradeResource(ctx context.Context, r *pb.UpgradeResourceRequest) (*api.VolumeRecord, error) {

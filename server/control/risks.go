@@ -12,14 +12,14 @@ import (
 )
 
 // ListRisks says what would happen if each zone, node or server vanished now, for the apps that the caller may see.
-func (s *Server) ListRisks(ctx context.Context, _ *pb.ListRisksRequest) (*pb.Documents, error) {
+func (s *Server) ListRisks(ctx context.Context, _ *pb.ListRisksRequest) ([]api.Risk, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	rack := risks.Rack{View: v, In: scheduler.Input{Now: s.cfg.Now(), IDs: api.NewIDs(v.Index())}}
 	if rack.Servers, err = s.servers(); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	inBucket := map[api.VolumeID]time.Time{}
 	if store, ok := v.BackupStore(); ok {
@@ -31,7 +31,7 @@ func (s *Server) ListRisks(ctx context.Context, _ *pb.ListRisksRequest) (*pb.Doc
 		}
 	}
 	rack.Data = risks.DataOf(v, inBucket)
-	return documents(risks.Of(&rack, func(app api.AppName) bool { return s.cfg.Callers.Visible(ctx, app) }), nil)
+	return risks.Of(&rack, func(app api.AppName) bool { return s.cfg.Callers.Visible(ctx, app) }), nil
 }
 
 // riskNotes says what a release makes worse than the active one, or than the one that it has just replaced.

@@ -4,21 +4,19 @@ import (
 	"sync"
 
 	"slipway/api"
-	"slipway/api/pb"
 	"slipway/server/auth/logins"
 )
 
 // sourceMaxDefault limits the size of an uploaded source.
 const sourceMaxDefault = 2 * api.GiB
 
-// Server implements pb.ControlServer.
+// Server answers the calls of the control API.
 type Server struct {
-	pb.UnimplementedControlServer // answers the calls that only newer clients know
-
 	promQL     promQL
 	cfg        Config
 	secrets    *Secrets
 	summaries  summaryCache
+	compares   compareCache
 	developers presences
 	// movers knows when clients last worked on the move of a database.
 	movers presences

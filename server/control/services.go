@@ -15,10 +15,10 @@ import (
 
 // ListServices lists the services of the active release. If there is none yet, it lists those of the release that is
 // being deployed.
-func (s *Server) ListServices(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListServices(ctx context.Context, r *pb.AppRequest) ([]api.ServiceInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	services := []api.ServiceInfo{}
 	if release, ok := currentRelease(v, a); ok {
@@ -30,7 +30,7 @@ func (s *Server) ListServices(ctx context.Context, r *pb.AppRequest) (*pb.Docume
 			}
 		}
 	}
-	return documents(services, nil)
+	return services, nil
 }
 
 // currentRelease returns the active release, or else the one of the newest deployment.
@@ -81,14 +81,14 @@ func serviceName(v *state.View, a *api.App, name string) string {
 }
 
 // Scale overrides parts of a service's scale until it is reset. Parts that are not given keep their earlier override.
-func (s *Server) Scale(ctx context.Context, r *pb.ScaleRequest) (*pb.Document, error) {
+func (s *Server) Scale(ctx context.Context, r *pb.ScaleRequest) (*api.ServiceInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	_, spec, err := findService(v, a, r.GetService())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	key := api.ServiceKey{App: a.Name, Service: spec.Name}
 	req := s.request(ctx, r.GetRequestId())
@@ -97,23 +97,23 @@ func (s *Server) Scale(ctx context.Context, r *pb.ScaleRequest) (*pb.Document, e
 		err = setLimits(override, spec, steps.Wanted(v, a.Name, spec), r)
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if override != nil {
 		override.Author, override.At = req.actor, s.cfg.Now()
 	}
 	if err := checkResize(v, a, spec, override); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if _, err := s.propose(ctx, req, "scale", state.SetScale{Key: key, Override: override, Keep: true}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if v, a, err = s.readApp(ctx, r.GetApp()); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	release, spec, err := findService(v, a, r.GetService())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(serviceInfo(v, a.Name, release, spec), nil)
 }
@@ -194,23 +194,23 @@ func checkMemory(service api.ServiceName, memory api.Bytes) error {
 
 // Restart replaces the processes of a service, or of all services, at the pace of a rollout. A resource restarts only
 // if it is named.
-func (s *Server) Restart(ctx context.Context, r *pb.ServiceRequest) (*pb.Empty, error) {
+func (s *Server) Restart(ctx context.Context, r *pb.ServiceRequest) error {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	services, err := restarted(v, a, r.GetService())
 	if err != nil {
-		return nil, pb.Error(err)
+		return err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	for i := range services {
 		key := api.ServiceKey{App: a.Name, Service: services[i].Name}
 		if _, err := s.propose(ctx, req, "restart/"+string(key.Service), state.RestartService{Key: key}); err != nil {
-			return nil, pb.Error(err)
+			return err
 		}
 	}
-	return &pb.Empty{}, nil
+	return nil
 }
 
 // restarted returns the services that a restart replaces, if it can; "" is all but resources.

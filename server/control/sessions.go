@@ -40,7 +40,7 @@ func (s *Server) Session(stream sessionStream) error {
 	}
 	asked := first.GetOpen()
 	if asked == nil {
-		return pb.Error(api.Errorf(api.CodeInvalid, "the first frame of a session must open it"))
+		return api.Errorf(api.CodeInvalid, "the first frame of a session must open it")
 	}
 	// A client may set only these fields. The others are for servers and agents.
 	open := &pb.Open{
@@ -52,15 +52,15 @@ func (s *Server) Session(stream sessionStream) error {
 	}
 	switch open.Kind {
 	case kindLogs:
-		return pb.Error(s.logSession(stream, open))
+		return s.logSession(stream, open)
 	case kindAttach:
-		return pb.Error(s.attach(stream, open))
+		return s.attach(stream, open)
 	case kindDevelop:
-		return pb.Error(s.developSession(stream, open))
+		return s.developSession(stream, open)
 	case kindExec, kindCopyIn, kindCopyOut, kindProxy, kindSync, kindCompare:
-		return pb.Error(s.processSession(stream, open))
+		return s.processSession(stream, open)
 	}
-	return pb.Error(api.Errorf(api.CodeInvalid, "session kind %q is not known", open.Kind).Because(api.ReasonTooOld))
+	return api.Errorf(api.CodeInvalid, "session kind %q is not known", open.Kind).Because(api.ReasonTooOld)
 }
 
 // processSession runs a command in a running process, copies files into or out of it, or connects to one of its ports.

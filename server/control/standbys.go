@@ -14,21 +14,21 @@ import (
 )
 
 // ForceFailover lets a standby take over although commits may be lost.
-func (s *Server) ForceFailover(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+func (s *Server) ForceFailover(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeRecord, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	record, err := findVolume(v, a.Name, api.VolumeID(r.GetVolume()))
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if record.Replication == nil {
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "%s has no standby; see: slipway status -a %s",
-			record.Name(), a.Name))
+		return nil, api.Errorf(api.CodeConflict, "%s has no standby; see: slipway status -a %s",
+			record.Name(), a.Name)
 	}
-	return document(s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r,
-		state.ForceFailover{Database: state.DatabaseOf(record)}))
+	return s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r,
+		state.ForceFailover{Database: state.DatabaseOf(record)})
 }
 
 // lossesMax limits the question what a switch would lose. Somebody waits for the notes of a release meanwhile.

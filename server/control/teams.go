@@ -11,10 +11,10 @@ import (
 )
 
 // ListTeams lists the teams. A token that is limited sees only its own.
-func (s *Server) ListTeams(ctx context.Context, _ *pb.ListTeamsRequest) (*pb.Documents, error) {
+func (s *Server) ListTeams(ctx context.Context, _ *pb.ListTeamsRequest) ([]api.TeamInfo, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	token, limited := s.limitedToken(ctx, v)
 	teams := []api.TeamInfo{}
@@ -23,7 +23,7 @@ func (s *Server) ListTeams(ctx context.Context, _ *pb.ListTeamsRequest) (*pb.Doc
 			teams = append(teams, teamInfo(v, t))
 		}
 	}
-	return documents(teams, nil)
+	return teams, nil
 }
 
 func teamInfo(v *state.View, t *api.Team) api.TeamInfo {
@@ -35,34 +35,34 @@ func teamInfo(v *state.View, t *api.Team) api.TeamInfo {
 }
 
 // PutTeam creates a team, or replaces its settings.
-func (s *Server) PutTeam(ctx context.Context, r *pb.PutTeamRequest) (*pb.Document, error) {
+func (s *Server) PutTeam(ctx context.Context, r *pb.PutTeamRequest) (*api.TeamInfo, error) {
 	t, err := pb.Unmarshal[api.Team](r.GetTeam())
 	if err != nil {
-		return nil, pb.Error(api.Errorf(api.CodeInvalid, "the team cannot be read: %v", err))
+		return nil, api.Errorf(api.CodeInvalid, "the team cannot be read: %v", err)
 	}
 	cmd := state.PutTeam{Team: t, New: r.GetCreate()}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "team", cmd); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	stored, err := findTeam(v, t.Name)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(teamInfo(v, stored), nil)
 }
 
 // RemoveTeam removes a team that has no apps.
-func (s *Server) RemoveTeam(ctx context.Context, r *pb.TeamRequest) (*pb.Empty, error) {
+func (s *Server) RemoveTeam(ctx context.Context, r *pb.TeamRequest) error {
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "team", state.RemoveTeam{Team: api.TeamName(r.GetTeam())})
-	return done(err)
+	return err
 }
 
 // MoveApp gives an app to a team, or takes it out of its team.
-func (s *Server) MoveApp(ctx context.Context, r *pb.AppRequest) (*pb.Empty, error) {
+func (s *Server) MoveApp(ctx context.Context, r *pb.AppRequest) error {
 	cmd := state.MoveApp{App: api.AppName(r.GetApp()), Team: api.TeamName(r.GetTeam())}
 	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
 }
@@ -77,6 +77,14 @@ func findTeam(v *state.View, name api.TeamName) (*api.Team, error) {
 		known = append(known, string(t.Name))
 	}
 	return nil, api.NotFoundSee("team", string(name), known, "slipway teams")
+}
+
+// checkMember returns an error unless the caller has the role of the call for all apps of a team.
+func (s *Server) checkMember(ctx context.Context, v *state.View, team api.TeamName) error {
+	if t, limited := s.limitedToken(ctx, v); limited && !slices.Contains(t.Teams, team) {
+		return api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway teams", t.Name, team)
+	}
+	return nil
 }
 
 // teamFor returns the team of an app that the caller creates. asked is the one that it names, and usual that of the
@@ -103,14 +111,17 @@ func (s *Server) teamFor(
 		return "", api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway teams", t.Name, team)
 	}
 	if _, exists := v.App(app); !exists && spokenFor(v, t, app) {
-		return "", api.Errorf(api.CodeDenied, "others count on the name %q: a deleted app, a token or an allow list "+
-			"has it; choose another, or ask an admin to run: slipway apps create %s --team %s", app, app, team)
+		return "", api.Errorf(api.CodeDenied, "others count on the name %q: a deleted app, a preview, a token or an "+
+			"allow list has it; choose another, or ask an admin to run: slipway apps create %s --team %s", app, app, team)
 	}
 	return team, nil
 }
 
 // spokenFor reports whether a token would get what is meant for others, if it created an app with a free name.
 func spokenFor(v *state.View, t *state.Token, name api.AppName) bool {
+	if of, ok := v.App(state.PreviewedName(name)); ok && !v.Reaches(t, of) {
+		return true
+	}
 	for d := range v.DeletedAppsNamed(name) {
 		if !v.Reaches(t, &d.App) {
 			return true

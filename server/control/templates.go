@@ -40,10 +40,10 @@ func (s *Server) templatesOf(ctx context.Context, catalogues []api.Catalogue) (a
 }
 
 // ListTemplates lists the templates that have some words, without their files.
-func (s *Server) ListTemplates(ctx context.Context, r *pb.TemplateRequest) (*pb.Document, error) {
+func (s *Server) ListTemplates(ctx context.Context, r *pb.TemplateRequest) (*api.Templates, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	all, words := s.templatesOf(ctx, v.Catalogues()), fmt.Sprintf("%.200s", r.GetName())
 	all.Templates = slices.DeleteFunc(all.Templates, func(t api.Template) bool { return !templates.Matches(&t, words) })
@@ -53,22 +53,22 @@ func (s *Server) ListTemplates(ctx context.Context, r *pb.TemplateRequest) (*pb.
 	slices.SortStableFunc(all.Templates, func(a, b api.Template) int {
 		return cmp.Compare(strings.ToLower(path.Base(a.Name)), strings.ToLower(path.Base(b.Name)))
 	})
-	return document(all, nil)
+	return &all, nil
 }
 
 // GetTemplate returns a template. Of those with its name, it is the first that can be installed.
-func (s *Server) GetTemplate(ctx context.Context, r *pb.TemplateRequest) (*pb.Document, error) {
+func (s *Server) GetTemplate(ctx context.Context, r *pb.TemplateRequest) (*api.Template, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	of, name := path.Split(r.GetName())
 	all := s.templatesOf(ctx, slices.DeleteFunc(slices.Clone(v.Catalogues()), func(c api.Catalogue) bool {
 		return of != "" && of != c.Name+"/"
 	}))
 	if len(all.Problems) > 0 { // another one with its name must not take its place
-		return nil, pb.Error(api.Errorf(api.CodeConflict, "%s; name a template of another one as CATALOGUE/NAME",
-			strings.Join(all.Problems, "; ")))
+		return nil, api.Errorf(api.CodeConflict, "%s; name a template of another one as CATALOGUE/NAME",
+			strings.Join(all.Problems, "; "))
 	}
 	var known []string
 	var found *api.Template
@@ -79,29 +79,29 @@ func (s *Server) GetTemplate(ctx context.Context, r *pb.TemplateRequest) (*pb.Do
 		}
 	}
 	if found == nil {
-		return nil, pb.Error(api.NotFoundSee("template", r.GetName(), known, "slipway templates search WORD"))
+		return nil, api.NotFoundSee("template", r.GetName(), known, "slipway templates search WORD")
 	}
-	return document(found, nil)
+	return found, nil
 }
 
 // ListCatalogues lists the catalogues.
-func (s *Server) ListCatalogues(ctx context.Context, _ *pb.GetRackRequest) (*pb.Document, error) {
+func (s *Server) ListCatalogues(ctx context.Context, _ *pb.GetRackRequest) (*[]api.Catalogue, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(v.Catalogues(), nil)
 }
 
 // PutCatalogue stores a catalogue that can be read, or removes one.
-func (s *Server) PutCatalogue(ctx context.Context, r *pb.CatalogueRequest) (*pb.Empty, error) {
+func (s *Server) PutCatalogue(ctx context.Context, r *pb.CatalogueRequest) error {
 	v, err := s.read(ctx)
 	if err != nil {
-		return done(err)
+		return err
 	}
 	c := api.Catalogue{Name: r.GetName(), URL: r.GetUrl(), Commit: strings.ToLower(r.GetCommit())}
 	if err := cmp.Or(needFormat(v, state.FormatDocker), api.CheckName("catalogue", c.Name)); err != nil {
-		return done(err)
+		return err
 	}
 	if c.URL != "" {
 		err = s.checkCatalogue(ctx, c)
@@ -109,7 +109,7 @@ func (s *Server) PutCatalogue(ctx context.Context, r *pb.CatalogueRequest) (*pb.
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "catalogue", state.PutCatalogue{Catalogue: c})
 	}
-	return done(err)
+	return err
 }
 
 func (s *Server) checkCatalogue(ctx context.Context, c api.Catalogue) error {

@@ -16,10 +16,10 @@ import (
 const timerRuns = 5
 
 // ListTimers lists the timers of the active release.
-func (s *Server) ListTimers(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListTimers(ctx context.Context, r *pb.AppRequest) ([]api.TimerInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	out := []api.TimerInfo{}
 	if release, ok := v.Release(a.Release); ok {
@@ -27,7 +27,7 @@ func (s *Server) ListTimers(ctx context.Context, r *pb.AppRequest) (*pb.Document
 			out = append(out, timerInfo(v, a, s.cfg.Now(), &release.Timers[i]))
 		}
 	}
-	return documents(out, nil)
+	return out, nil
 }
 
 func timerInfo(v *state.View, a *api.App, now time.Time, t *api.Timer) api.TimerInfo {
@@ -73,41 +73,41 @@ func findTimer(v *state.View, a *api.App, name string) (*api.Timer, error) {
 }
 
 // SetTimer suspends or resumes a timer.
-func (s *Server) SetTimer(ctx context.Context, r *pb.SetTimerRequest) (*pb.Document, error) {
+func (s *Server) SetTimer(ctx context.Context, r *pb.SetTimerRequest) (*api.TimerInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	t, err := findTimer(v, a, r.GetTimer())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	cmd := state.SetTimer{App: a.Name, Timer: t.Name, Suspended: r.GetSuspended()}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "timer", cmd); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if v, a, err = s.readApp(ctx, r.GetApp()); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(timerInfo(v, a, s.cfg.Now(), t), nil)
 }
 
 // RunTimer runs a timer now, whatever its schedule.
-func (s *Server) RunTimer(ctx context.Context, r *pb.ObjectRequest) (*pb.Documents, error) {
+func (s *Server) RunTimer(ctx context.Context, r *pb.ObjectRequest) ([]api.ProcessInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	t, err := findTimer(v, a, r.GetId())
 	if err := cmp.Or(err, checkStarted(v, a)); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	req := s.request(ctx, r.GetRequestId())
 	cmd := state.RunTimer{App: a.Name, Timer: t.Name, Release: a.Release, Asked: true}
 	if running := v.RunOf(a.Name, t); running != "" && t.Concurrency == "forbid" && !v.Succeeded(req.commandID("run")) {
-		return nil, pb.Error(api.Errorf(api.CodeConflict,
+		return nil, api.Errorf(api.CodeConflict,
 			"timer %s has concurrency: forbid, and its run %s has not ended; wait for that: slipway timers -a %s", t.Name,
-			running, a.Name).Because(api.ReasonBusy))
+			running, a.Name).Because(api.ReasonBusy)
 	}
 	if t.Job != "" {
 		cmd.Job = req.ids.Job()
@@ -117,10 +117,10 @@ func (s *Server) RunTimer(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 		cmd.Processes = append(cmd.Processes, p)
 	}
 	if _, err := s.propose(ctx, req, "run", cmd); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if v, err = s.read(ctx); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	out := []api.ProcessInfo{}
 	for i := range cmd.Processes {
@@ -128,5 +128,5 @@ func (s *Server) RunTimer(ctx context.Context, r *pb.ObjectRequest) (*pb.Documen
 			out = append(out, processInfo(v, p))
 		}
 	}
-	return documents(out, nil)
+	return out, nil
 }

@@ -41,7 +41,7 @@ func (w *troubleWatch) setDrains(drains []troubles.Drain) {
 
 // Troubles returns what is wrong now with an app, or with everything if app is "". Only the leader knows that.
 func (s *Server) Troubles(v *state.View, app api.AppName) ([]api.Trouble, error) {
-	in := troubles.Input{Now: s.cfg.Now(), App: app}
+	in := troubles.Input{Now: s.cfg.Now(), App: app, Login: troubles.LoginOutage(s.issuers.Outage())}
 	if s.cfg.Members != nil && app == "" {
 		var err error
 		if in.Servers, err = s.cfg.Members.Servers(); err != nil {
@@ -100,15 +100,15 @@ func (s *Server) visibleTroubles(ctx context.Context, v *state.View, app api.App
 const drainsEvery = 20 * time.Second
 
 // ListTroubles lists what is wrong now.
-func (s *Server) ListTroubles(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListTroubles(ctx context.Context, r *pb.AppRequest) ([]api.Trouble, error) {
 	v, err := s.read(ctx)
 	if err == nil && r.GetApp() != "" {
 		_, err = s.findApp(ctx, v, r.GetApp())
 	}
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
-	return documents(s.visibleTroubles(ctx, v, api.AppName(r.GetApp())))
+	return s.visibleTroubles(ctx, v, api.AppName(r.GetApp()))
 }
 
 // watchTroubles collects what troubles need beside the state, until ctx ends. Only the leader runs it.

@@ -13,29 +13,29 @@ import (
 )
 
 // PlanUpgrade returns the progress of an upgrade, and whether the next machine may be upgraded now.
-func (s *Server) PlanUpgrade(ctx context.Context, _ *pb.PlanUpgradeRequest) (*pb.Document, error) {
+func (s *Server) PlanUpgrade(ctx context.Context, _ *pb.PlanUpgradeRequest) (*api.Upgrade, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.upgrade(v))
 }
 
 // FinishUpgrade raises the format of the rack to the newest one that all servers can read.
-func (s *Server) FinishUpgrade(ctx context.Context, r *pb.FinishUpgradeRequest) (*pb.Document, error) {
+func (s *Server) FinishUpgrade(ctx context.Context, r *pb.FinishUpgradeRequest) (*api.Upgrade, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	u, err := s.upgrade(v)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if err := checkFinish(u); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "finish", state.RaiseFormat{To: u.Reads}); err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	return document(s.upgrade(s.cfg.Store.View()))
 }

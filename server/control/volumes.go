@@ -22,10 +22,10 @@ const volumesMax = 10 * time.Second
 
 // ListVolumes lists the volumes of an app, with their size as their nodes measure it now. If a node does not answer,
 // its volumes say so.
-func (s *Server) ListVolumes(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListVolumes(ctx context.Context, r *pb.AppRequest) ([]api.VolumeInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, volumesMax)
 	defer cancel()
@@ -55,7 +55,7 @@ func (s *Server) ListVolumes(ctx context.Context, r *pb.AppRequest) (*pb.Documen
 			list = append(list, info)
 		}
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // measure is the answer of a node.

@@ -10,37 +10,37 @@ import (
 )
 
 // BackUpVolume starts a backup of the volumes of a service now.
-func (s *Server) BackUpVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+func (s *Server) BackUpVolume(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeBackup, error) {
 	req := s.request(ctx, r.GetRequestId())
 	cmd := state.BeginVolumeBackup{App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()),
 		Backup: req.ids.Backup(), Before: api.BackupID(r.GetBackup())}
 	if len(cmd.Before) > len(cmd.Backup) {
-		return nil, pb.Error(api.NotFound("backup", r.GetBackup(), nil))
+		return nil, api.NotFound("backup", r.GetBackup(), nil)
 	}
 	record, err := s.changeVolume(ctx, req, r, cmd)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if b := record.Backup(cmd.Backup); b != nil {
-		return document(b, nil)
+		return b, nil
 	}
-	return nil, pb.Error(api.NotFound("backup", string(cmd.Backup), nil))
+	return nil, api.NotFound("backup", string(cmd.Backup), nil)
 }
 
 // DeleteVolumeBackup deletes a backup of the volumes of a service.
-func (s *Server) DeleteVolumeBackup(ctx context.Context, r *pb.VolumeRequest) (*pb.Empty, error) {
+func (s *Server) DeleteVolumeBackup(ctx context.Context, r *pb.VolumeRequest) error {
 	_, err := s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r, state.DropVolumeBackup{
 		App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Backup: api.BackupID(r.GetBackup()),
 	})
-	return done(err)
+	return err
 }
 
 // pathMax limits the path of a restore, as Linux does.
 const pathMax = 4096
 
 // RestoreVolume starts to restore a backup of the volumes of a service.
-func (s *Server) RestoreVolume(ctx context.Context, r *pb.RestoreVolumeRequest) (*pb.Document, error) {
-	return document(s.restoreVolume(ctx, r))
+func (s *Server) RestoreVolume(ctx context.Context, r *pb.RestoreVolumeRequest) (*api.VolumeRecord, error) {
+	return s.restoreVolume(ctx, r)
 }
 
 func (s *Server) restoreVolume(ctx context.Context, r *pb.RestoreVolumeRequest) (*api.VolumeRecord, error) {
@@ -78,15 +78,15 @@ func (s *Server) fileRestore(
 }
 
 // MoveVolume starts to move the volumes of a service or resource to another node.
-func (s *Server) MoveVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+func (s *Server) MoveVolume(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeRecord, error) {
 	req := s.request(ctx, r.GetRequestId())
 	cmd := state.BeginMove{App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Suffix: req.ids.Suffix()}
 	if r.GetNode() != "" {
 		_, n, err := s.readNode(ctx, r.GetNode())
 		if err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 		cmd.Node = n.ID
 	}
-	return document(s.changeVolume(ctx, req, r, cmd))
+	return s.changeVolume(ctx, req, r, cmd)
 }

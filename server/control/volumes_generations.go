@@ -40,10 +40,10 @@ func findVolume(v *state.View, app api.AppName, id api.VolumeID) (*api.VolumeRec
 
 // ListVolumeRecords lists what the rack knows about the volumes of an app, without older generations that were on
 // removed nodes.
-func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.Documents, error) {
+func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) ([]api.VolumeStatus, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	list := []api.VolumeStatus{}
 	for _, record := range v.Volumes(a.Name) {
@@ -53,26 +53,26 @@ func (s *Server) ListVolumeRecords(ctx context.Context, r *pb.AppRequest) (*pb.D
 		one.Waiting, one.WaitsFor = operations.NoNode(v, record), operations.Awaited(v, record)
 		list = append(list, one)
 	}
-	return documents(list, nil)
+	return list, nil
 }
 
 // GiveUpVolume lets a service start without data that are lost.
-func (s *Server) GiveUpVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
+func (s *Server) GiveUpVolume(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeRecord, error) {
 	req := s.request(ctx, r.GetRequestId())
-	return document(s.changeVolume(ctx, req, r,
-		state.GiveUpVolume{App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Suffix: req.ids.Suffix()}))
+	return s.changeVolume(ctx, req, r,
+		state.GiveUpVolume{App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Suffix: req.ids.Suffix()})
 }
 
 // RevertVolume puts an older generation of a volume back into use.
-func (s *Server) RevertVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
-	return document(s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r, state.RevertVolume{
+func (s *Server) RevertVolume(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeRecord, error) {
+	return s.changeVolume(ctx, s.request(ctx, r.GetRequestId()), r, state.RevertVolume{
 		App: api.AppName(r.GetApp()), Volume: api.VolumeID(r.GetVolume()), Generation: r.GetGeneration(),
-	}))
+	})
 }
 
 // PruneVolume deletes an older generation of a volume before its time is over, or all of them for 0.
-func (s *Server) PruneVolume(ctx context.Context, r *pb.VolumeRequest) (*pb.Document, error) {
-	return document(s.pruneVolume(ctx, r))
+func (s *Server) PruneVolume(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeRecord, error) {
+	return s.pruneVolume(ctx, r)
 }
 
 func (s *Server) pruneVolume(ctx context.Context, r *pb.VolumeRequest) (*api.VolumeRecord, error) {

@@ -171,21 +171,21 @@ func (q *Inspector) newServices(app api.AppName, text string) ([]api.ServiceSpec
 }
 
 // WhatIf returns the effects of a change on the apps that the caller may see.
-func (s *Server) WhatIf(ctx context.Context, r *pb.WhatIfRequest) (*pb.Document, error) {
+func (s *Server) WhatIf(ctx context.Context, r *pb.WhatIfRequest) (*api.WhatIf, error) {
 	v, err := s.read(ctx)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	if r.GetApp() != "" {
 		if err := s.whatIfApp(ctx, v, r); err != nil {
-			return nil, pb.Error(err)
+			return nil, err
 		}
 	}
 	q := s.inspector(v)
 	q.Visible = func(app api.AppName) bool { return s.cfg.Callers.Visible(ctx, app) }
 	w, err := q.WhatIf(r)
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	all := len(w.Services)
 	w.Services = slices.DeleteFunc(w.Services, func(x api.WhatIfService) bool {
@@ -194,7 +194,7 @@ func (s *Server) WhatIf(ctx context.Context, r *pb.WhatIfRequest) (*pb.Document,
 	if len(w.Services) < all {
 		w.Fits = w.Quota == "" && !slices.ContainsFunc(w.Services, func(x api.WhatIfService) bool { return x.Missing > 0 })
 	}
-	return document(w, nil)
+	return &w, nil
 }
 
 // whatIfApp checks the app that a question is about. For a first deployment, the app need not exist, unless its name

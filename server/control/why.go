@@ -22,23 +22,24 @@ const whyDepth = 10
 
 // GetWhy explains an object of an app: a process, a release, a deployment, a build or a
 // service, by its ID or name. "" explains the app by its newest deployment.
-func (s *Server) GetWhy(ctx context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
+func (s *Server) GetWhy(ctx context.Context, r *pb.ObjectRequest) (*api.Why, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
-		return nil, pb.Error(err)
+		return nil, err
 	}
 	w, err := s.why(v, a, r.GetId())
-	if _, spec, missing := findService(v, a, r.GetId()); err == nil && missing == nil {
+	if err != nil {
+		return nil, err
+	}
+	if _, spec, missing := findService(v, a, r.GetId()); missing == nil {
 		key := api.ServiceKey{App: a.Name, Service: spec.Name}
 		for i, text := range s.scaleTargets(ctx, v, key, spec.Scale) {
 			w.Causes = slices.Insert(w.Causes, i, api.Cause{Object: w.Object, Text: text})
 		}
 	}
-	if err == nil {
-		s.explainRefusals(ctx, w, a, r.GetId())
-		w.Troubles, err = s.troublesOf(ctx, v, a, r.GetId())
-	}
-	return document(w, err)
+	s.explainRefusals(ctx, w, a, r.GetId())
+	w.Troubles, err = s.troublesOf(ctx, v, a, r.GetId())
+	return document(w.Why, err)
 }
 
 // troublesOf returns the troubles of an app, or of one of its services: those of its copies and its certificates.

@@ -113,7 +113,7 @@ func systemMetrics(c *call) error {
 		return err
 	}
 	who, err := c.rack.Caller(c)
-	if err == nil && who.Limited() {
+	if err == nil && who.Seen().Limited() {
 		err = api.Errorf(api.CodeDenied, "token %q reaches only some apps, and the metrics of the rack are about all; "+
 			"ask for those of an app: /apps/%s/metrics", cmp.Or(who.Name, who.ID), append(who.Apps, "APP")[0])
 	}

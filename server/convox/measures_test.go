@@ -33,9 +33,9 @@ func (server) Visible(context.Context, api.AppName) bool            { return tru
 func (server) Pass(context.Context) (token, pass string, link bool) { return "", "", false }
 
 func (s server) Invoke(ctx context.Context, _ string, in, out any, _ ...grpc.CallOption) error {
-	doc, err := s.control.QueryMetrics(ctx, in.(*pb.MetricsRequest))
-	out.(*pb.Document).Json = doc.GetJson()
-	return err
+	answer, err := s.control.QueryMetrics(ctx, in.(*pb.MetricsRequest))
+	out.(*pb.Document).Json = pb.Marshal(answer)
+	return pb.Error(err)
 }
 
 // recorded returns a client of a rack that has recorded something every 15 seconds in the two hours before noon.

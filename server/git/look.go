@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -97,6 +96,9 @@ type repo struct {
 	hookTried time.Time
 	hookFor   string
 	asked     map[int]askedPull
+	// histories are by their first commit, and never change.
+	histories map[string][]git.Head
+	strayHook string
 }
 
 // askedPull remembers that a version of a pull request had no approval.
@@ -106,6 +108,8 @@ type askedPull struct {
 	// same second.
 	first time.Time
 	sure  bool
+	// unheeded is as in api.PullRequest.
+	unheeded bool
 }
 
 // track returns what the leader remembers of a connection; nil if there is none.
@@ -200,7 +204,7 @@ func (t *loop) begin(ctx context.Context, r *repo) {
 	v := t.Store.View()
 	t.spawn(ctx, func() func() {
 		seen := &git.Seen{Index: v.Index(), At: time.Now(), Heads: map[string]git.Head{}, Pulls: map[string][]git.Pull{},
-			Checks: map[string]map[string]string{}}
+			Checks: map[string]map[string]string{}, History: map[string][]git.Head{}}
 		if err := r.ask(ctx, v, h, apps, seen); err != nil {
 			seen = &git.Seen{Index: seen.Index, Problem: err.Error()}
 		}
@@ -226,8 +230,8 @@ func (t *loop) end(r *repo, h *host, seen *git.Seen) {
 		t.dirty[name] = true
 		v := t.Store.View()
 		g, ok := v.GitConnection(name)
-		if last := v.LastGitRun(name, 0); ok && g.Wait && seen.Problem == "" &&
-			(last != nil && last.Status == api.RunWaiting || seen.Heads[g.Branch].Commit != g.Head) {
+		if last := v.LastGitRun(name, 0); ok && g.Wait && g.PausedBy == "" && seen.Problem == "" &&
+			(last != nil && last.Status == api.RunWaiting || seen.Heads[g.Follows()].Commit != g.Head) {
 			poll = min(poll, checksPoll)
 		}
 		if ok && seen.Index < g.Changed { // it has asked too early
@@ -235,130 +239,4 @@ func (t *loop) end(r *repo, h *host, seen *git.Seen) {
 		}
 	}
 	r.due = now.Add(poll)
-}
-
-// ask asks the host for all that the connections of some apps need.
-func (r *repo) ask(ctx context.Context, v *state.View, h *host, apps []api.AppName, seen *git.Seen) error {
-	var all []*state.GitConnection
-	for _, name := range apps {
-		if g, err := v.Connected(name); err == nil {
-			all = append(all, g)
-		}
-	}
-	if h.err != nil || len(all) == 0 {
-		return h.err
-	}
-	at, err := h.Repository(r.id, all[0].Repository).Refresh(ctx)
-	if githosts.Missing(err) {
-		return fmt.Errorf("%s is gone, or %s may not read it any more: %w", at.Name, h.Account, err)
-	} else if err != nil {
-		return err
-	}
-	seen.Name = at.Name
-	r.putHook(ctx, v, h, at, all, seen) // first, so that no later push is missed
-	for _, g := range all {
-		if err := askBranch(ctx, v, at, g, seen); err != nil {
-			return err
-		}
-		if _, asked := seen.Pulls[g.Branch]; g.Previews != nil && !asked {
-			if err := r.askPulls(ctx, v, at, g.Branch, all, seen); err != nil {
-				seen.Warning = "list the pull requests: " + err.Error()
-			}
-		}
-	}
-	return nil
-}
-
-func askBranch(ctx context.Context, v *state.View, at githosts.Repository, g *state.GitConnection, s *git.Seen) error {
-	if _, asked := s.Heads[g.Branch]; !asked {
-		head, err := at.Head(ctx, g.Branch)
-		if err != nil {
-			return err
-		}
-		s.Heads[g.Branch] = git.Head(head)
-	}
-	last := v.LastGitRun(g.App, 0)
-	if !g.Wait || last == nil || last.Status != api.RunWaiting && last.Status != api.RunBlocked ||
-		s.Checks[last.Commit] != nil {
-		return nil
-	}
-	results, err := at.Checks(ctx, last.Commit)
-	if githosts.Missing(err) { // the commit is gone
-		return nil
-	}
-	s.Checks[last.Commit] = results
-	return err
-}
-
-func (r *repo) askPulls(
-	ctx context.Context, v *state.View, at githosts.Repository, branch string, all []*state.GitConnection,
-	seen *git.Seen,
-) error {
-	var known []int
-	for _, g := range all {
-		for _, k := range v.Pulls(g.App) {
-			if k.Closed.IsZero() && g.Branch == branch && !slices.Contains(known, k.Number) {
-				known = append(known, k.Number)
-			}
-		}
-	}
-	pulls, err := at.Pulls(ctx, branch, known)
-	if err != nil {
-		return err
-	}
-	var open []git.Pull
-	if r.asked == nil || len(r.asked) > 1000 {
-		r.asked = map[int]askedPull{}
-	}
-	for _, p := range pulls {
-		one, was := git.Pull{PullRequest: p.PullRequest}, r.asked[p.Number]
-		waits := slices.ContainsFunc(all, func(g *state.GitConnection) bool {
-			k, ok := v.Pull(g.App, p.Number)
-			return g.Previews != nil && g.Branch == branch && (!ok || k.Approved != p.Commit)
-		})
-		if version := p.Commit + p.Updated; was.version != version {
-			was = askedPull{version: version, first: time.Now()}
-		}
-		if p.Fork && waits && !was.sure {
-			began := time.Now()
-			if one.Approver, err = at.Approver(ctx, p.Number, git.ApproveCommand(p.Commit)); err != nil {
-				seen.Warning = fmt.Sprintf("find out who has approved pull request %d: %s", p.Number, err)
-			}
-			was.sure = err == nil && one.Approver == "" && began.Sub(was.first) > 5*time.Second
-			r.asked[p.Number] = was
-		}
-		open = append(open, one)
-	}
-	seen.Pulls[branch] = open
-	return nil
-}
-
-// putHook lets the host send webhooks, unless it does.
-func (r *repo) putHook(
-	ctx context.Context, v *state.View, h *host, at githosts.Repository, all []*state.GitConnection, seen *git.Seen,
-) {
-	base := strings.TrimSuffix(h.HookURL, "/")
-	if name := v.Rack().ConsoleHost(); base == "" && name != "" {
-		base = v.Rack().URL(name)
-	}
-	if base == "" {
-		seen.NoHook = "the rack has no public address; an admin can give it one: slipway console publish"
-		return
-	}
-	to := base + HookPath + h.Name
-	want := git.Digest(fmt.Sprint(to, h.record.Version))
-	if slices.ContainsFunc(all, func(g *state.GitConnection) bool { return g.Hook == want }) {
-		seen.Hook = want
-		return
-	}
-	if r.hookFor == want && time.Since(r.hookTried) < hookAgain && all[0].NoHook != "" {
-		seen.NoHook = all[0].NoHook
-		return
-	}
-	r.hookFor, r.hookTried = want, time.Now()
-	if err := at.PutHook(ctx, to, h.secret); err != nil {
-		seen.NoHook = fmt.Sprintf("%s may not add a webhook: %s", h.Account, err)
-		return
-	}
-	seen.Hook = want
 }

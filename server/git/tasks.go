@@ -1,6 +1,7 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,32 +89,56 @@ func (j job) advance(ctx context.Context, kind git.TaskKind, r *api.GitRun) erro
 	}
 }
 
-// comparison returns what a commit must differ from to be deployed. While the app is changing, nobody knows that.
-func (j job) comparison(r *api.GitRun) (since string, paths []string) {
-	if paths = j.g.Paths; len(paths) == 0 && j.g.Dir != "" {
-		paths = []string{j.g.Dir}
-	}
+// comparison returns what a commit of the branch must differ from to be deployed: the last one that was deployed or
+// rejected, so that a rollback stays until the files of the app change.
+func (j job) comparison(r *api.GitRun) (since string) {
 	a, ok := j.v.App(r.App)
-	deployed := j.v.DeployedGitRun(r.App)
-	if !ok || r.Forced || deployed == nil || len(paths) == 0 || r.Pull == 0 && j.v.TargetRelease(a) != a.Release {
-		return "", nil
+	if !ok || r.Forced || r.Pull != 0 || len(j.g.AppPaths()) == 0 {
+		return ""
 	}
-	return deployed.Commit, paths
+	for _, older := range j.v.GitRuns(r.App) {
+		if older.Pull == 0 && older.Status == api.RunDeploying {
+			return older.Commit
+		}
+	}
+	if deployed := j.v.DeployedGitRun(r.App); j.g.Settled == "" && deployed != nil && j.v.TargetRelease(a) == a.Release {
+		return deployed.Commit
+	}
+	return j.g.Settled
 }
 
+// open creates a preview, if the pull request itself changes a file of the app.
 func (j job) open(ctx context.Context, r *api.GitRun) error {
-	open := func(string, githosts.Fetched) error { return j.Rack.OpenPreview(ctx, r) }
-	if since, _ := j.comparison(r); since == "" {
-		return open("", githosts.Fetched{})
+	if paths := j.g.AppPaths(); len(paths) > 0 && !r.Forced {
+		touches, err := j.repo.Touches(ctx, r.Pull, paths)
+		if err != nil {
+			return err
+		}
+		if !touches {
+			return j.skip(ctx, r, "the pull request changes no file of the app")
+		}
 	}
-	return j.withFiles(ctx, r, true, open)
+	return j.Rack.OpenPreview(ctx, r)
+}
+
+func (j job) skip(ctx context.Context, r *api.GitRun, why string) error {
+	return term.Try(ctx, j.Store, time.Now,
+		state.MoveGitRun{App: r.App, Number: r.Number, Status: api.RunSkipped, Message: why})
+}
+
+// mayRead reports whether a submodule of a run may be fetched with the token of the host.
+func (j job) mayRead(r *api.GitRun, repository string) bool {
+	h, known := j.v.GitHost(j.g.Host)
+	a, exists := j.v.App(r.App)
+	k, open := j.v.Pull(r.App, r.Pull)
+	return known && exists && (r.Pull == 0 || open && !k.Fork) && h.Allows(repository, a)
 }
 
 func (j job) build(ctx context.Context, r *api.GitRun) error {
 	if j.Read == nil {
 		return api.Errorf(api.CodeConflict, "this server reads no sources")
 	}
-	return j.withFiles(ctx, r, r.Pull == 0, func(dir string, got githosts.Fetched) error {
+	return j.withFiles(ctx, r, func(dir string, got githosts.Fetched) error {
 		src, err := j.Read(ctx, console.Upload{App: r.Target, Dir: dir, File: j.g.Manifest,
 			Earlier:  func() (string, map[string]string, error) { return j.Rack.Earlier(r.Target) },
 			Manifest: func() (api.ManifestInfo, error) { return j.Rack.Manifest(r.App) }})
@@ -131,10 +156,8 @@ func (j job) build(ctx context.Context, r *api.GitRun) error {
 	})
 }
 
-// withFiles calls use with a directory that has the files of the app. With filter, it skips a run that changes nothing.
-func (j job) withFiles(
-	ctx context.Context, r *api.GitRun, filter bool, use func(dir string, got githosts.Fetched) error,
-) error {
+// withFiles calls use with a directory that has the files of the app, or skips a run that changes none.
+func (j job) withFiles(ctx context.Context, r *api.GitRun, use func(dir string, got githosts.Fetched) error) error {
 	select {
 	case j.fetches <- struct{}{}:
 		defer func() { <-j.fetches }()
@@ -150,10 +173,8 @@ func (j job) withFiles(
 	}
 	defer os.RemoveAll(tmp)
 	f := githosts.Fetch{Commit: r.Commit, Dir: j.g.Dir, Work: filepath.Join(tmp, "git"),
-		Into: filepath.Join(tmp, "upload", "source")}
-	if filter {
-		f.Since, f.Paths = j.comparison(r)
-	}
+		Into: filepath.Join(tmp, "upload", "source"), Since: j.comparison(r), Paths: j.g.AppPaths(),
+		Private: func(repository string) bool { return j.mayRead(r, repository) }}
 	if err := errors.Join(os.Mkdir(f.Work, 0o700), os.MkdirAll(f.Into, 0o755)); err != nil {
 		return err
 	}
@@ -162,8 +183,7 @@ func (j job) withFiles(
 	case err != nil:
 		return err
 	case got.Unchanged:
-		return term.Try(ctx, j.Store, time.Now, state.MoveGitRun{App: r.App, Number: r.Number, Status: api.RunSkipped,
-			Message: fmt.Sprintf("no file of the app differs from the deployed commit %.10s", f.Since)})
+		return j.skip(ctx, r, fmt.Sprintf("no file of the app differs from commit %.10s", f.Since))
 	}
 	return use(f.Into, got)
 }
@@ -179,13 +199,14 @@ func (t *loop) clearDir() {
 func (j job) checkName() string { return git.OwnChecks + j.v.Rack().Name + "/" + string(j.g.App) }
 
 func (j job) status(ctx context.Context, r *api.GitRun) error {
-	name := j.checkName()
+	s := githosts.Status{Commit: r.Commit, Name: j.checkName(), Ref: cmp.Or(r.Tag, r.Branch),
+		Idle: r.Status == api.RunWaiting || r.Status == api.RunHeld, Link: j.Console(j.v) + git.PageOf(j.v, r)}
 	if r.Pull != 0 {
-		name += "/preview"
+		s.Name += "/preview"
+		s.Ref = fmt.Sprintf("refs/merge-requests/%d/head", r.Pull)
 	}
-	word, text := git.StatusOf(r)
-	if err := j.repo.SetStatus(ctx, r.Commit, name, word, text, j.Console(j.v)+git.PageOf(j.v, r)); err != nil &&
-		!githosts.Missing(err) {
+	s.State, s.Text = git.StatusOf(r)
+	if err := j.repo.SetStatus(ctx, s); err != nil && !githosts.Missing(err) {
 		return fmt.Errorf("set the status of a commit: %w", err)
 	}
 	return term.Try(ctx, j.Store, time.Now, state.TellGitRun{App: r.App, Number: r.Number, Status: r.Status})

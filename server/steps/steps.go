@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"time"
 
 	"slipway/api"
@@ -31,8 +32,13 @@ type Input struct {
 
 // ReleaseLimits say which releases and builds of an app are kept, and so which images.
 type ReleaseLimits struct {
-	Count int           // 0 means the default of package reap
-	Age   time.Duration // 0 means any
+	Count int           // 0 means that of the rack, or else the default of package reap
+	Age   time.Duration // 0 means that of the rack, or else any
+}
+
+// Or returns the limits of a server's flags, with the settings of the rack where it has none.
+func (l ReleaseLimits) Or(s api.RackSettings) ReleaseLimits {
+	return ReleaseLimits{cmp.Or(l.Count, s.KeepReleases), cmp.Or(l.Age, time.Duration(s.KeepReleasesDays)*24*time.Hour)}
 }
 
 // Since returns when a wait started that began at one of the given times: the latest of them, but not before this

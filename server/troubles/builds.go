@@ -35,6 +35,9 @@ func (s *search) builds(a *api.App) {
 			t.State, t.Summary, t.Since = "failed", "the last build has failed", b.Ended
 			first, rest, _ := strings.Cut(strings.TrimSpace(b.Failure), "\n")
 			t.Evidence = []string{fmt.Sprintf("build %s: %s", b.ID, first), lastLine(strings.Split(rest, "\n"))}
+			if c := s.v.CommitOf(b.ID); c.Hash != "" {
+				t.Evidence = append(t.Evidence, c.String())
+			}
 			t.Next = []string{command(a.Name, "builds", "info", string(b.ID))}
 			if b.Process != "" {
 				t.Next = append(t.Next, command(a.Name, "builds", "logs", string(b.ID)))

@@ -10,24 +10,33 @@ import (
 // channelGrace is how long a channel may fail before that is a trouble. The rack tries again several times in it.
 const channelGrace = time.Minute
 
-// rackChannels finds the channels of the rack that do not take their messages.
-func (s *search) rackChannels() { s.channelsOf("") }
+// rackChannels finds the channels of the rack and of teams that do not take their messages.
+func (s *search) rackChannels() {
+	s.channelsOf(api.ChannelKey{})
+	for t := range s.v.Teams() {
+		s.channelsOf(api.ChannelKey{Team: t.Name})
+	}
+}
 
 // channels does the same for the channels of an app.
-func (s *search) channels(a *api.App) { s.channelsOf(a.Name) }
+func (s *search) channels(a *api.App) { s.channelsOf(api.ChannelKey{App: a.Name}) }
 
-func (s *search) channelsOf(app api.AppName) {
-	for c := range s.v.ChannelsOf(app) {
+func (s *search) channelsOf(owner api.ChannelKey) {
+	app := owner.App
+	for c := range s.v.ChannelsBeside(owner) {
 		if c.Problem == "" || s.Now.Sub(c.Failing) < channelGrace {
 			continue
 		}
 		again := command(app, "alerts", "add", "URL", "--name", c.Name, "--kind", string(c.Kind))
+		if c.Team != "" {
+			again += " --team " + string(c.Team)
+		}
 		if c.Deployments {
 			again += " --deployments"
 		}
 		t := api.Trouble{
-			Kind: api.TroubleChannel, App: app, Object: c.Name, State: "failed", Since: c.Failing,
-			Summary: "channel " + c.Name + " takes no alerts", Evidence: []string{c.Problem}, Next: []string{c.Command("test")},
+			Kind: api.TroubleChannel, App: app, Object: c.Object(), State: "failed", Since: c.Failing,
+			Summary: "channel " + c.Object() + " takes no alerts", Evidence: []string{c.Problem}, Next: []string{c.Command("test")},
 			Advice: "The rack keeps trying. If the URL has changed, add it under the same name: " +
 				again + " (with --ca and --secret-file, if it had them)",
 		}

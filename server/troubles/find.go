@@ -19,6 +19,8 @@ type Input struct {
 	Servers []api.Server
 	// Drains is what the nodes report about the drains; see NoteDrains.
 	Drains []Drain
+	// Login is what the login provider has answered last.
+	Login LoginOutage
 	// Memo saves work, and never changes the result. It may be nil.
 	Memo *Memo
 }
@@ -35,6 +37,7 @@ var ofRack = []func(*search){
 	(*search).rackCertificates,
 	(*search).rackDrains,
 	(*search).rackChannels,
+	(*search).logins,
 	(*search).orphansAtAWS,
 }
 

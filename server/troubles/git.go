@@ -5,10 +5,15 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 )
 
-// gitGrace is how long a git host may fail before that is a trouble.
-const gitGrace = time.Minute
+const (
+	// gitGrace is how long a git host may fail before that is a trouble.
+	gitGrace = time.Minute
+	// behindGrace is how long people have to repair a commit that was not deployed, and pauseGrace to end a pause.
+	behindGrace, pauseGrace = 15 * time.Minute, 24 * time.Hour
+)
 
 // git finds an app that does not follow its repository. Builds and deployments that fail are troubles of their own.
 func (s *search) git(a *api.App) {
@@ -21,13 +26,19 @@ func (s *search) git(a *api.App) {
 	switch r := s.v.LastGitRun(a.Name, 0); {
 	case g.Problem != "" && s.Now.Sub(g.Failing) >= gitGrace:
 		t.Summary, t.Since, t.Evidence = "the rack cannot follow "+g.Repository, g.Failing, []string{g.Problem}
-		t.Advice = "The app keeps running, and the rack keeps trying. An admin can replace the token: " +
-			"slipway git hosts add URL --name " + g.Host
+		t.Reason, t.Advice = g.Reason, gitAdvice(g)
+		if g.Reason == api.ReasonStrayHook {
+			t.Summary = "the events of " + g.Repository + " go to a stranger"
+		}
 	case r == nil:
 		return
 	case r.Status == api.RunQueued && r.Message != "" && s.Now.Sub(r.Created) >= gitGrace:
 		t.Summary = fmt.Sprintf("commit %.10s cannot be fetched", r.Commit)
 		t.Since, t.Evidence = r.Created, []string{r.Message}
+	case s.behindBranch(a, g, r):
+		t.State, t.Summary, t.Since = "behind", fmt.Sprintf("it is behind %s of %s", g.Follows(), g.Repository), r.Created
+		t.Evidence = []string{api.Commit{Hash: r.Commit, Title: r.Title, Author: r.Author}.String(), r.Message}
+		t.Advice = "The app keeps running an older commit."
 	default:
 		if _, built := s.v.Build(r.Build); built || r.Status != api.RunFailed || !s.recent(a, r.Ended) {
 			return
@@ -35,4 +46,40 @@ func (s *search) git(a *api.App) {
 		t.Summary, t.Since, t.Evidence = fmt.Sprintf("commit %.10s was not built", r.Commit), r.Ended, []string{r.Message}
 	}
 	s.add(t)
+}
+
+// behindBranch reports whether the last commit of an app has stayed out for long, and nobody has decided that. A person
+// who rejects it, or deploys something afterwards, has.
+func (s *search) behindBranch(a *api.App, g *state.GitConnection, r *api.GitRun) bool {
+	if r.Status == api.RunWaiting {
+		return g.PausedBy != "" && s.Now.Sub(g.Paused) >= pauseGrace
+	}
+	for d := range s.v.Deployments(a.Name) {
+		release, ok := s.v.Release(d.Release)
+		before, _ := s.v.Release(d.Previous)
+		if ok && d.Status == api.DeploySucceeded && d.Created.After(r.Created) &&
+			(before == nil || before.Build != release.Build) {
+			return false
+		}
+	}
+	switch r.Status {
+	case api.RunBlocked, api.RunSuperseded:
+		return s.Now.Sub(r.Ended) >= behindGrace
+	case api.RunFailed: // until then, the failure is the trouble
+		return !s.recent(a, r.Ended) && (r.Deployment != "" || g.Settled != r.Commit)
+	}
+	return false
+}
+
+func gitAdvice(g *state.GitConnection) string {
+	switch g.Reason {
+	case api.ReasonNoBranch:
+		return "The app keeps running. If the branch has another name now, connect again with that, and the other flags " +
+			"that it had: " + command(g.App, "git", "connect", g.Repository, "--branch", "NAME")
+	case api.ReasonStrayHook:
+		return "Switch the webhook off in the settings of the App, and remove its URL. Or let the rack take it: " +
+			"slipway console publish"
+	}
+	return "The app keeps running, and the rack keeps trying. An admin can replace the token: " +
+		"slipway git hosts add URL --name " + g.Host
 }

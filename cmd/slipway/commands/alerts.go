@@ -28,34 +28,44 @@ func (s CLI) alertsCommand() *cobra.Command {
 				"many wait for it, and how many it will never get.",
 		}),
 		s.addChannelCommand(),
-		s.NewCommand(shell.Command{
+		s.channelCommand(s.removeChannel, shell.Command{
 			Use: "remove NAME", Short: "Remove a channel", Args: shell.Between(1, 1), Names: shell.ChannelNames,
 			Loss:    shell.Loses("The rack forgets channel %s with its URL, and the messages that wait for it."),
 			Long:    "Remove a channel. The messages that wait for it are not sent any more.",
-			Example: "  slipway alerts remove slack", Run: s.removeChannel,
+			Example: "  slipway alerts remove slack",
 		}),
-		s.NewCommand(shell.Command{
+		s.channelCommand(s.testChannels, shell.Command{
 			Use: "test [NAME]", Short: "Send a test message", Args: shell.Between(0, 1), Names: shell.ChannelNames,
 			Long: "Send a message to a channel, or to each that `slipway alerts` lists. The command fails if a receiver\n" +
 				"does not take it. PagerDuty gets an alert, and then its end.",
-			Example: "  slipway alerts test slack", Run: s.testChannels,
+			Example: "  slipway alerts test slack",
 		}),
 		s.silenceCommand(),
 	)
 	return c
 }
 
+// channelCommand returns a command for channels, which may be those of a team.
+func (s CLI) channelCommand(run func(context.Context, []string, api.TeamName) error, v shell.Command) *cobra.Command {
+	team := ""
+	v.Run = func(ctx context.Context, args []string) error { return run(ctx, args, api.TeamName(team)) }
+	c := s.NewCommand(v)
+	c.Flags().StringVar(&team, "team", "", "the team that has the channel")
+	return c
+}
+
 // channelFlags are the flags of slipway alerts add.
 type channelFlags struct {
-	name, kind, secretFile, roots string
-	deployments                   bool
+	name, kind, secretFile, roots, team string
+	deployments                         bool
 }
 
 func (s CLI) addChannelCommand() *cobra.Command {
 	var f channelFlags
 	c := s.NewCommand(shell.Command{
 		Use: "add URL", Short: "Add or replace a channel", Args: shell.Between(1, 1),
-		Long: "Send messages about all troubles to a URL, or about those of one app with -a. The URL is one of:\n\n" +
+		Long: "Send messages about all troubles to a URL, or with -a or --team about those of some apps. The URL is\n" +
+			"one of:\n\n" +
 			"  https://hooks.slack.com/services/...       Slack; also the webhooks of Mattermost, Discord and Teams\n" +
 			"  https://api.telegram.org/botTOKEN?chat_id=ID\n" +
 			"  https://ntfy.sh/TOPIC\n" +
@@ -72,6 +82,7 @@ func (s CLI) addChannelCommand() *cobra.Command {
 		Run: func(ctx context.Context, args []string) error { return s.addChannel(ctx, args[0], f) },
 	})
 	c.Flags().StringVar(&f.name, "name", "", "name of the channel (default: its kind)")
+	c.Flags().StringVar(&f.team, "team", "", "only about the apps of this team, also its later ones")
 	c.Flags().StringVar(&f.kind, "kind", "",
 		"webhook, slack, mattermost, discord, teams, telegram, ntfy, pagerduty, mail or heartbeat (default: from the URL)")
 	c.Flags().BoolVar(&f.deployments, "deployments", false, "also send a message at the end of each deployment")
@@ -96,7 +107,8 @@ func (s CLI) addChannel(ctx context.Context, url string, f channelFlags) error {
 	}
 	err = s.Step("Adding channel", func() (string, error) {
 		added.Channel, err = rack.PutChannel(ctx, client.NewChannel{
-			ChannelKey: api.ChannelKey{App: api.AppName(s.AppFlag), Name: f.name}, Target: target, Deployments: f.deployments,
+			ChannelKey: api.ChannelKey{App: api.AppName(s.AppFlag), Name: f.name, Team: api.TeamName(f.team)},
+			Target:     target, Deployments: f.deployments,
 		})
 		return fmt.Sprintf("%s (%s at %s)", added.Name, added.Kind, shell.OneLine(added.To)), err
 	})
@@ -152,7 +164,7 @@ func (s CLI) listChannels(ctx context.Context, _ []string) error {
 	return s.Print(all, func() error {
 		var rows [][]string
 		for _, c := range all.Channels {
-			about := cmp.Or(string(c.App), "all")
+			about := cmp.Or(c.Owner(), "all")
 			if c.Deployments {
 				about += ", with deployments"
 			}
@@ -168,8 +180,11 @@ func (s CLI) listChannels(ctx context.Context, _ []string) error {
 }
 
 // findChannels returns the channels with a name, or all for "". A name needs no -a if only one channel has it.
-func (s CLI) findChannels(ctx context.Context, rack *client.Client, name string) ([]api.Channel, error) {
+func (s CLI) findChannels(
+	ctx context.Context, rack *client.Client, name string, team api.TeamName,
+) ([]api.Channel, error) {
 	all, err := rack.Channels(ctx, api.AppName(s.AppFlag))
+	all.Channels = slices.DeleteFunc(all.Channels, func(c api.Channel) bool { return team != "" && c.Team != team })
 	if err != nil || name == "" {
 		return all.Channels, err
 	}
@@ -181,13 +196,13 @@ func (s CLI) findChannels(ctx context.Context, rack *client.Client, name string)
 	switch {
 	case len(named) == 0:
 		return nil, api.NotFoundSee("channel", name, known, "slipway alerts")
-	case len(named) > 1 && named[0].App != "":
-		return nil, shell.Usage("%d apps have a channel %s; name one with -a", len(named), name)
+	case len(named) > 1 && named[0].Owner() != "":
+		return nil, shell.Usage("%d apps have a channel %s; name one with -a, or a team with --team", len(named), name)
 	}
 	return named[:1], nil
 }
 
-func (s CLI) removeChannel(ctx context.Context, args []string) error {
+func (s CLI) removeChannel(ctx context.Context, args []string, team api.TeamName) error {
 	rack, err := s.Connect(ctx)
 	if err != nil {
 		return err
@@ -195,7 +210,7 @@ func (s CLI) removeChannel(ctx context.Context, args []string) error {
 	if args[0] == "" {
 		return shell.Usage("name the channel to remove; see: slipway alerts")
 	}
-	found, err := s.findChannels(ctx, rack, args[0])
+	found, err := s.findChannels(ctx, rack, args[0], team)
 	if err != nil {
 		return err
 	}
@@ -211,18 +226,18 @@ func (s CLI) removeChannel(ctx context.Context, args []string) error {
 }
 
 func channelName(k api.ChannelKey) string {
-	if k.App == "" {
+	if k.Owner() == "" {
 		return "channel " + k.Name
 	}
-	return fmt.Sprintf("channel %s of %s", k.Name, k.App)
+	return fmt.Sprintf("channel %s of %s", k.Name, k.Owner())
 }
 
-func (s CLI) testChannels(ctx context.Context, args []string) error {
+func (s CLI) testChannels(ctx context.Context, args []string, team api.TeamName) error {
 	rack, err := s.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	found, err := s.findChannels(ctx, rack, shell.First(args))
+	found, err := s.findChannels(ctx, rack, shell.First(args), team)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,10 @@ import (
 
 func (s CLI) connectionCommands() []*cobra.Command {
 	return []*cobra.Command{s.connectCommand(), s.gitDeployCommand(),
+		s.pauseGitCommand(true, "pause", "Deploy no pushes for now",
+			"Let new commits wait, also across a rollback, until `slipway git resume`. A run that has begun goes on, and\n"+
+				"so do previews and `slipway git deploy`."),
+		s.pauseGitCommand(false, "resume", "Deploy pushes again", "End a pause. The newest commit that has waited is deployed."),
 		s.NewCommand(shell.Command{
 			Use: "disconnect", Short: "Stop following a repository", Example: "  slipway git disconnect -a shop",
 			Loss: s.appLoses("stops following its repository, and loses its previews with their data."),
@@ -32,6 +36,18 @@ func (s CLI) connectionCommands() []*cobra.Command {
 			Long: "Show the connection of an app, and what became of the last commits of its branch and its pull requests.",
 		}),
 	}
+}
+
+func (s CLI) pauseGitCommand(paused bool, verb, short, long string) *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: verb, Short: short, Long: long, Example: "  slipway git " + verb + " -a shop",
+		Run: func(ctx context.Context, _ []string) error {
+			return s.changeGit(ctx, map[bool]string{true: "Pausing the pushes of", false: "Resuming the pushes of"}[paused],
+				func(rack *client.Client, ctx context.Context, app api.AppName) error {
+					return rack.PauseGit(ctx, app, paused)
+				})
+		},
+	})
 }
 
 // changeGit makes a call for the app that has no answer.
@@ -56,7 +72,8 @@ func (s CLI) connectCommand() *cobra.Command {
 			"a status. REPOSITORY is OWNER/NAME or a URL, at a host of `slipway git hosts`. The app is created if it\n" +
 			"does not exist. To change the settings, connect again with all of them.",
 		Example: "  slipway git connect acme/shop -a shop\n" +
-			"  slipway git connect acme/all -a api --dir services/api --path services/api --path lib --wait-for-checks",
+			"  slipway git connect acme/all -a api -m services/api/slipway.yml --path services/api --path lib\n" +
+			"  slipway git connect acme/shop -a production --tag 'v*' --wait-for-checks",
 		Run: func(ctx context.Context, args []string) error {
 			rack, app, err := s.Open(ctx)
 			if err == nil {
@@ -72,22 +89,25 @@ func (s CLI) connectCommand() *cobra.Command {
 			set.Repository = args[0]
 			if err := s.Step("Connecting "+string(app), func() (string, error) {
 				info, err = rack.ConnectGit(ctx, app, set)
-				return shell.OneLine(info.URL + ", branch " + info.Branch), err
+				return shell.OneLine(info.URL + ", " + info.Follows()), err
 			}); err != nil {
 				return err
 			}
-			s.Say("The rack now deploys this branch. To see how far it is: slipway git runs -a %s", app)
+			s.Say("The rack now deploys %s. To see how far it is: slipway git runs -a %s",
+				map[bool]string{true: "this branch", false: "the highest of these tags"}[set.Tag == ""], app)
 			return s.Print(info, shell.Nothing)
 		},
 	})
 	f := c.Flags()
 	f.StringVar(&set.Host, "host", "", "the git host, if the rack has several")
 	f.StringVar(&set.Branch, "branch", "", "the branch that deploys (default: that of the repository)")
+	f.StringVar(&set.Tag, "tag", "", "deploy the highest tag that matches this pattern, instead of the branch")
 	f.StringVar(&set.Dir, "dir", "", "the directory of the app in the repository")
 	f.StringVarP(&set.Manifest, "manifest", "m", "", "the manifest or Compose file in that directory")
 	f.StringArrayVar(&set.Paths, "path", nil, "deploy only if such a file has changed; may be repeated (default: --dir)")
 	f.BoolVar(&set.Wait, "wait-for-checks", false, "deploy a commit only when its other checks have passed")
 	f.StringArrayVar(&set.Checks, "check", nil, "a check that must be among them; may be repeated")
+	f.StringArrayVar(&set.Ignore, "ignore-check", nil, "a check that does not count; may be repeated")
 	return c
 }
 
@@ -177,7 +197,7 @@ func (s CLI) listGit(ctx context.Context, _ []string) error {
 			if len(g.Runs) > 0 {
 				last = g.Runs[0]
 			}
-			rows = append(rows, []string{string(g.App), g.Host, g.Repository, shell.OneLine(g.Branch),
+			rows = append(rows, []string{string(g.App), g.Host, g.Repository, shell.OneLine(cmp.Or(g.Tag, g.Branch)),
 				fmt.Sprintf("%.10s", last.Commit), string(last.Status), fmt.Sprint(len(g.Pulls)), shell.OneLine(g.Problem)})
 		}
 		return s.Table([]string{"APP", "HOST", "REPOSITORY", "BRANCH", "COMMIT", "STATUS", "PULLS", "PROBLEM"}, rows)
@@ -194,7 +214,10 @@ func (s CLI) listRuns(ctx context.Context, _ []string) error {
 		return err
 	}
 	return s.Print(g, func() error {
-		s.Say("%s follows branch %s of %s", app, shell.OneLine(g.Branch), g.URL)
+		s.Say("%s follows %s of %s", app, shell.OneLine(g.Follows()), g.URL)
+		if g.PausedBy != "" {
+			s.Say("note: %s has paused that; to go on: slipway git resume -a %s", shell.OneLine(g.PausedBy), app)
+		}
 		if g.Problem != "" {
 			s.Say("warning: %s", shell.OneLine(g.Problem))
 		}

@@ -3,6 +3,8 @@ package commands
 import (
 	"cmp"
 	"context"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,16 +23,7 @@ func (s CLI) loginsCommand() *cobra.Command {
 		Run:     func(ctx context.Context, _ []string) error { return s.showLogins(ctx) },
 	})
 	c.AddCommand(s.loginProviderCommand(), s.loginRulesCommand(),
-		s.NewCommand(shell.Command{
-			Use: "remove PERSON", Short: "End the logins of a person, and refuse new ones", Args: shell.Between(1, 1),
-			Loss: shell.Loses("All logins and open shells of %s end, and new ones are refused."),
-			Long: "Log a person out of all browsers and CLIs. Open shells and other streams end within seconds. The\n" +
-				"person cannot log in again, whatever the provider says, until you run `slipway logins admit`.",
-			Example: "  slipway logins remove ann@example.com",
-			Run: func(ctx context.Context, args []string) error {
-				return s.changeLogins(ctx, "Removing", "removed", args[0], (*client.Client).RemovePerson)
-			},
-		}),
+		s.removePersonCommand(),
 		s.NewCommand(shell.Command{
 			Use: "admit PERSON", Short: "Let a person who was removed log in again", Args: shell.Between(1, 1),
 			Long:    "Undo `slipway logins remove`. The person must log in again, and a rule must give a role.",
@@ -40,6 +33,54 @@ func (s CLI) loginsCommand() *cobra.Command {
 			},
 		}))
 	return c
+}
+
+func (s CLI) removePersonCommand() *cobra.Command {
+	block := false
+	c := s.NewCommand(shell.Command{
+		Use: "remove PERSON", Short: "Remove a person: logins, tokens and open approvals", Args: shell.Between(1, 1),
+		Long: "Log a person out of all browsers and CLIs, and refuse new logins until `slipway logins admit`. The static\n" +
+			"token of that name is revoked, and so are those that it has created, because the person has seen them.\n" +
+			"What the person has proposed is rejected, and what they have approved needs another approval. Open\n" +
+			"shells and other streams end within seconds.",
+		Example: "  slipway logins remove ann@example.com\n  slipway logins remove bob@example.com --block",
+		Loss: func(ctx context.Context, args []string) (string, error) {
+			known, err := s.tokensKnownTo(ctx, args[0])
+			return "All logins, open shells and approvals of " + args[0] + " end, and new ones are refused. Tokens that are " +
+				"revoked: " + cmp.Or(strings.Join(known, ", "), "none") + ".", err
+		},
+		Run: func(ctx context.Context, args []string) error {
+			known, err := s.tokensKnownTo(ctx, args[0])
+			remove := (*client.Client).RemovePerson
+			if block {
+				remove = (*client.Client).BlockPerson
+			}
+			if err == nil {
+				err = s.changeLogins(ctx, "Removing", "removed", args[0], remove)
+			}
+			if err == nil && len(known) > 0 {
+				s.Say("These tokens were revoked: %s", strings.Join(known, ", "))
+			}
+			return err
+		},
+	})
+	c.Flags().BoolVar(&block, "block", false, "refuse an e-mail address also if it has never logged in")
+	return c
+}
+
+// tokensKnownTo returns the static tokens whose secrets a person knows.
+func (s CLI) tokensKnownTo(ctx context.Context, person string) (names []string, err error) {
+	rack, err := s.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tokens, err := rack.Tokens(ctx)
+	for _, t := range tokens {
+		if api.UserRole(t.Role) && t.Person == nil && t.Job == nil && (t.Name == person || t.Creator == person) {
+			names = append(names, t.Name)
+		}
+	}
+	return names, err
 }
 
 // changeLogins makes a call that takes the name of a person or a rule.
@@ -70,6 +111,12 @@ func (s CLI) showLogins(ctx context.Context) error {
 	if p := all.Provider; p != nil {
 		fields = []string{"Provider", p.Issuer, "Client", p.ClientID, "Redirect URL", p.RedirectURL(),
 			"Scopes", strings.Join(p.Scopes, " "), "Groups claim", p.GroupsClaim}
+		if p.Parameters != "" {
+			fields = append(fields, "Parameters", p.Parameters)
+		}
+		if p.TrustEmail {
+			fields = append(fields, "Addresses", "trusted")
+		}
 	}
 	var rows [][]string
 	for _, p := range all.People {
@@ -116,6 +163,7 @@ func (s CLI) loginProviderCommand() *cobra.Command {
 
 func (s CLI) setLoginProviderCommand() *cobra.Command {
 	var p api.LoginProvider
+	var parameters []string
 	c := s.NewCommand(shell.Command{
 		Use: "set ISSUER", Short: "Set the OpenID Connect provider", Args: shell.Between(1, 1),
 		Long: "Let people log in through an OpenID Connect provider. Register the rack there as a confidential\n" +
@@ -127,12 +175,23 @@ func (s CLI) setLoginProviderCommand() *cobra.Command {
 			if p.ClientID == "" {
 				return shell.Usage("--client-id is missing; the provider shows it where you have registered the rack")
 			}
+			query := url.Values{}
+			for _, text := range parameters {
+				name, value, ok := strings.Cut(text, "=")
+				query.Set(name, value)
+				if !ok {
+					return shell.Usage("write --param as NAME=VALUE, such as prompt=consent")
+				}
+			}
+			p.Parameters = query.Encode()
 			return s.setLoginProvider(ctx, p)
 		},
 	})
 	c.Flags().StringVar(&p.ClientID, "client-id", "", "the ID of the rack at the provider")
 	c.Flags().StringSliceVar(&p.Scopes, "scope", nil, "scopes to ask for beside openid (default: profile,email)")
 	c.Flags().StringVar(&p.GroupsClaim, "groups-claim", "groups", "the claim with the groups; dots lead into objects")
+	c.Flags().StringArrayVar(&parameters, "param", nil, "NAME=VALUE for the address of its login page; may be repeated")
+	c.Flags().BoolVar(&p.TrustEmail, "trust-email", false, "take addresses as verified if it does not say; only admins may set them there")
 	c.Flags().StringVar(&p.Console, "console", "", "where browsers reach the console (default: as slipway console does)")
 	return c
 }
@@ -164,6 +223,9 @@ func (s CLI) setLoginProvider(ctx context.Context, p api.LoginProvider) error {
 	}
 	s.Say("The provider must know the redirect URL %s. Only a login shows whether it accepts the client.",
 		shell.OneLine(p.RedirectURL()))
+	if slices.Contains(p.Scopes, "offline_access") && !strings.Contains(p.Parameters, "prompt=") {
+		s.Say("Many providers give a refresh token only with --param prompt=consent. Entra needs none.")
+	}
 	s.Say("Nobody gets in without a rule; see: slipway logins rules")
 	return s.Print(p, shell.Nothing)
 }

@@ -13,8 +13,8 @@ import (
 func (s CLI) loginRulesCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "rules", Short: "List, set and remove the rules that give roles",
-		Long: "List the rules by which people and CI jobs get a role. If several match, the highest role counts, for\n" +
-			"the apps and teams of the rules with that role. Without a rule, nobody gets in.",
+		Long: "List the rules by which people and CI jobs get a role. If several match, each app gets the highest\n" +
+			"role that one of them gives for it. Without a rule, nobody gets in.",
 		Example: "  slipway logins rules",
 		Run:     func(ctx context.Context, _ []string) error { return s.listLoginRules(ctx) },
 	})

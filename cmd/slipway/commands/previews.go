@@ -50,14 +50,15 @@ func (s CLI) previewsCommand() *cobra.Command {
 func (s CLI) enablePreviewsCommand() *cobra.Command {
 	var asked api.PreviewSettings
 	var unset []string
+	login := false
 	var c *cobra.Command
 	c = s.NewCommand(shell.Command{
 		Use: "enable [NAME=VALUE...]", Short: "Turn previews on, or change their settings", Args: shell.Between(0, 1000),
 		Long: "Give each pull request into the app's branch a preview. It has no variable of the app, only those that\n" +
-			"you set here, and a fork gets none of these. What you do not name stays as it is. A change of variables\n" +
-			"reaches a preview with its next commit.",
+			"you set here, and a fork only those of --forks. What you do not name stays as it is. A change of\n" +
+			"variables reaches a preview with its next commit.",
 		Example: "  slipway previews enable -a shop PAYMENTS=sandbox --seed bin/seed\n" +
-			"  slipway previews enable -a shop --mask bin/mask",
+			"  slipway previews enable -a shop --mask bin/mask --login --label preview",
 		Run: func(ctx context.Context, args []string) error {
 			set := map[string]string{}
 			for _, arg := range args {
@@ -72,13 +73,9 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				old := cmp.Or(g.Previews, &api.PreviewSettings{})
-				asked.Max, asked.Service = cmp.Or(asked.Max, old.Max), cmp.Or(asked.Service, old.Service)
-				if !c.Flags().Changed("seed") {
-					asked.Seed = old.Seed
-				}
-				if !c.Flags().Changed("mask") {
-					asked.Mask = old.Mask
+				keepPreviewSettings(&asked, cmp.Or(g.Previews, &api.PreviewSettings{}), c.Flags().Changed)
+				if c.Flags().Changed("login") {
+					asked.Visitors = map[bool]api.Visitors{true: api.VisitorsLogin, false: api.VisitorsAnyone}[login]
 				}
 				return rack.EnablePreviews(ctx, a, asked, set, unset)
 			})
@@ -90,7 +87,25 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 	f.StringVar(&asked.Mask, "mask", "", "begin with the last backups of the app, and clean them with this command")
 	f.StringVar((*string)(&asked.Service), "service", "", "the service in which these commands run (default: the first)")
 	f.StringArrayVar(&unset, "unset", nil, "a variable that new previews do not get any more; may be repeated")
+	f.StringSliceVar(&asked.Forks, "forks", nil, "the variables that forks get too; strangers can read them")
+	f.BoolVar(&asked.Drafts, "drafts", false, "give drafts a preview too")
+	f.StringVar(&asked.Label, "label", "", "give a preview only to pull requests with this label")
+	f.BoolVar(&login, "login", false, "let only those visit who can sign in to the console and see the app")
 	return c
+}
+
+// keepPreviewSettings gives new settings what no flag has changed.
+func keepPreviewSettings(asked, old *api.PreviewSettings, changed func(flag string) bool) {
+	asked.Max, asked.Service = cmp.Or(asked.Max, old.Max), cmp.Or(asked.Service, old.Service)
+	for flag, keep := range map[string]func(){
+		"seed": func() { asked.Seed = old.Seed }, "mask": func() { asked.Mask = old.Mask },
+		"forks": func() { asked.Forks = old.Forks }, "drafts": func() { asked.Drafts = old.Drafts },
+		"label": func() { asked.Label = old.Label },
+	} {
+		if !changed(flag) {
+			keep()
+		}
+	}
 }
 
 func (s CLI) listPreviews(ctx context.Context, _ []string) error {

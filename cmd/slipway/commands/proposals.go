@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -125,6 +126,16 @@ func (s CLI) printProposal(p *api.Proposal) error {
 	add("Cause", p.Cause)
 	add("Backup", string(p.Backup))
 	add("Deployment", string(p.Deployment))
+	if c := p.Commits; c != nil {
+		for _, one := range c.List {
+			add(fmt.Sprintf("Commit %.10s", shell.OneLine(one.Hash)), strings.TrimSpace(one.Title+" ("+one.Author+")"))
+		}
+		if c.More > 0 {
+			add("More commits", fmt.Sprint(c.More))
+		}
+		add("Commits", c.Problem)
+		add("Compare", c.Link)
+	}
 	for _, g := range p.Gates {
 		add("Gate "+g.Name, map[bool]string{true: "open: ", false: "closed: "}[g.Open]+g.Text)
 	}

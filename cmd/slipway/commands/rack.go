@@ -43,7 +43,8 @@ func (s CLI) rackCommand() *cobra.Command {
 	c.AddCommand(s.serversCommand(), s.upgradeCommand(), s.caCommand(), s.joinTokenCommand(), s.backupCommand(),
 		s.rackPsCommand(), s.rackLogsCommand(), s.accessCommand(), s.rackInstallCommand(),
 		s.sharedResourcesCommand(), s.bucketCommand(), s.drillCommand())
-	c.AddCommand(s.encryptCommand(), s.uninstallCommand(), s.rackDomainCommand())
+	c.AddCommand(s.encryptCommand(), s.uninstallCommand(), s.rackDomainCommand(), s.rackExportCommand(),
+		s.rackApplyCommand())
 	return c
 }
 

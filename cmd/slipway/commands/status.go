@@ -49,7 +49,7 @@ func (s CLI) printWell(ctx context.Context, rack *client.Client, app api.AppName
 		if err != nil {
 			return err
 		}
-		if !who.Limited() {
+		if !who.Seen().Limited() {
 			return s.Println("Nothing is wrong.")
 		}
 		names = who.Scope()

@@ -42,14 +42,15 @@ func (s CLI) tokensCommand() *cobra.Command {
 
 // tokenFlags are the flags that describe a new token.
 type tokenFlags struct {
-	role, expires string
-	apps, teams   []string
+	role, expires     string
+	apps, teams, also []string
 }
 
 func (f *tokenFlags) add(flags *pflag.FlagSet) {
-	flags.StringVar(&f.role, "role", "", "admin, deployer, proposer or viewer")
+	flags.StringVar(&f.role, "role", "", "admin, team-admin, deployer, proposer or viewer")
 	flags.StringArrayVarP(&f.apps, "app", "a", nil, "limit it to this app; may be repeated (default: all apps)")
 	flags.StringArrayVar(&f.teams, "team", nil, "limit it to the apps of this team, beside --app; may be repeated")
+	flags.StringArrayVar(&f.also, "also", nil, "another role: ROLE=APP, ROLE=team:TEAM, or ROLE for all apps; may be repeated")
 	flags.StringVar(&f.expires, "expires", "", "when it expires: 90d, 12h (default: never)")
 }
 
@@ -61,8 +62,18 @@ func (f *tokenFlags) token(name string) (t client.NewToken, err error) {
 	for _, team := range f.teams {
 		t.Teams = append(t.Teams, api.TeamName(team))
 	}
+	for _, text := range f.also {
+		role, where, limited := strings.Cut(text, "=")
+		g := api.Access{Role: role}
+		if team, ok := strings.CutPrefix(where, "team:"); ok {
+			g.Teams = []api.TeamName{api.TeamName(team)}
+		} else if limited {
+			g.Apps = []api.AppName{api.AppName(where)}
+		}
+		t.Also = append(t.Also, g)
+	}
 	if t.Life, err = shell.ParseLife(f.expires); err == nil && t.Role == "" {
-		err = shell.Usage("--role is missing: admin, deployer, proposer or viewer")
+		err = shell.Usage("--role is missing: admin, team-admin, deployer, proposer or viewer")
 	}
 	return t, err
 }
@@ -74,6 +85,7 @@ func (s CLI) createTokenCommand() *cobra.Command {
 		Long: "Create a token and print its secret. It is shown only once. The audit log names the holder of the\n" +
 			"token by its name.",
 		Example: "  slipway tokens create ann --role admin\n  slipway tokens create ci --role deployer --app hello --app shop --expires 90d\n" +
+			"  slipway tokens create bob --role deployer --app staging --also proposer=production --also viewer\n" +
 			"  slipway tokens create wall --role viewer --json",
 		Run: func(ctx context.Context, args []string) error {
 			t, err := f.token(args[0])
@@ -159,7 +171,11 @@ func tokenApps(t api.Token) string {
 			names[i] += " (deleted)"
 		}
 	}
-	return strings.Join(names, ",")
+	text := strings.Join(names, ",")
+	for _, g := range t.Also {
+		text += "; " + g.String()
+	}
+	return text
 }
 
 func (s CLI) expiry(t api.Token) string {

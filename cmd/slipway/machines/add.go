@@ -183,7 +183,20 @@ func (o *Operator) admit(ctx context.Context, all []newcomer, encrypt string) (I
 		}
 		done.Machines = append(done.Machines, o.describe(ctx, n))
 	}
+	o.warnOfFlags(ctx)
 	return done, o.checkEncryption(ctx)
+}
+
+// warnOfFlags names a node whose router has flags of its own. New nodes get only the settings of the rack.
+func (o *Operator) warnOfFlags(ctx context.Context) {
+	nodes, _ := o.rack.Nodes(ctx) // the machines have joined all the same
+	for _, n := range nodes {
+		if flags := n.Attributes[api.AttributeRouterFlags]; flags != "" {
+			o.Say("WARNING: node %s has %s, and a new node does not get that; to give it to all, write it under "+
+				"settings in a file, see: slipway rack apply --help", n.Name, shell.OneLine(flags))
+			return
+		}
+	}
 }
 
 // joinTokenLife is how long the token of a machine is valid if an interruption keeps it from being deleted.

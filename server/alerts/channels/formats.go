@@ -40,7 +40,7 @@ func (r *Receiver) request(m *api.Message, now time.Time) (http.Header, []byte, 
 	case api.ChannelTeams:
 		doc = teams(m)
 	case api.ChannelTelegram:
-		doc = telegram(m, r.address)
+		doc = telegram(m, r.address, r.topic)
 	case api.ChannelPagerDuty:
 		doc = pagerDuty(m, r.address)
 	default:
@@ -98,13 +98,17 @@ func teams(m *api.Message) object {
 }
 
 // telegram puts the details into a block of code, because Telegram finds mentions and commands in all other text.
-func telegram(m *api.Message, chat string) object {
+func telegram(m *api.Message, chat string, topic int64) object {
 	text := "<b>" + html.EscapeString(strings.ReplaceAll(cut(headline(m), headlineMax), "@", "@"+gap)) + "</b>\n"
 	if lines := details(m, detailsMax); len(lines) > 0 {
 		text += "<pre>" + html.EscapeString(strings.Join(lines, "\n")) + "</pre>\n"
 	}
-	return object{"chat_id": chat, "text": text + html.EscapeString(m.Link), "parse_mode": "HTML",
+	doc := object{"chat_id": chat, "text": text + html.EscapeString(m.Link), "parse_mode": "HTML",
 		"link_preview_options": object{"is_disabled": true}}
+	if topic != 0 {
+		doc["message_thread_id"] = topic
+	}
+	return doc
 }
 
 // ntfy returns the headers. The body is plain text.

@@ -34,6 +34,7 @@ type Receiver struct {
 	// key signs the requests of a webhook. address is the chat of Telegram, or the routing key of PagerDuty.
 	key     []byte
 	address string
+	topic   int64 // of the chat of Telegram; 0 for none
 	// The rest is for mail.
 	from      string
 	to        []string
@@ -125,6 +126,10 @@ func (r *Receiver) read(t api.ChannelTarget) error {
 		return r.readSecret(t.Secret)
 	case api.ChannelTelegram:
 		return r.readTelegram()
+	case api.ChannelDiscord: // otherwise it answers before it has stored the message
+		query := r.url.Query()
+		query.Set("wait", "true")
+		r.url.RawQuery = query.Encode()
 	case api.ChannelPagerDuty:
 		return r.readPagerDuty()
 	case api.ChannelMail:
@@ -150,6 +155,11 @@ func (r *Receiver) readTelegram() error {
 	bot := telegramPath.FindStringSubmatch(r.url.Path)
 	if r.address = r.url.Query().Get("chat_id"); bot == nil || r.address == "" {
 		return invalid("it lacks the token or the chat; write https://api.telegram.org/botTOKEN?chat_id=ID")
+	}
+	if topic := r.url.Query().Get("message_thread_id"); topic != "" {
+		if r.topic, _ = strconv.ParseInt(topic, 10, 64); r.topic <= 0 {
+			return invalid("message_thread_id must be the number of a topic")
+		}
 	}
 	r.url.Path, r.url.RawPath, r.url.RawQuery = bot[1]+"/sendMessage", "", ""
 	return nil

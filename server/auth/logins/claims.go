@@ -89,12 +89,23 @@ func (c claims) person(p api.LoginProvider) (Answer, error) {
 	// Only a verified address may look like one in the audit log.
 	a.Name = strings.ReplaceAll(cmp.Or(c.text("preferred_username"), c.text("nickname"), a.Claims.Subject), "@", "-")
 	email := c.text("email")
-	if at := strings.LastIndex(email, "@"); at > 0 && c.text("email_verified") == "true" && plain(email) {
+	for _, name := range []string{email, c.text("preferred_username"), c.text("upn"), c.text("nickname")} {
+		if name != "" && plain(name) && !slices.Contains(a.Claims.Names, name) {
+			a.Claims.Names = append(a.Claims.Names, name)
+		}
+	}
+	if at := strings.LastIndex(email, "@"); at > 0 && c.verified(p) && plain(email) {
 		a.Name, a.Claims.Domain = email, lowerASCII(email[at+1:])
 	}
 	a.Name = strings.TrimLeft(notInNames.ReplaceAllString(a.Name, "-"), "._@+-")
 	a.Name = cmp.Or(a.Name[:min(len(a.Name), nameMax)], "person")
 	return a, nil
+}
+
+// verified reports whether the address is that of the person. A provider that denies it is believed in any case.
+func (c claims) verified(p api.LoginProvider) bool {
+	said := c.text("email_verified")
+	return said == "true" || said == "" && p.TrustEmail
 }
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._@+-]+`)

@@ -35,6 +35,8 @@ var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.P
 
 // Issuers talks to the issuers that admins have named. It is safe for concurrent use.
 type Issuers struct {
+	outage outageWatch
+
 	client    *http.Client
 	now       func() time.Time
 	exchanges *rate.Limiter

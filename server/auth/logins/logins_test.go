@@ -184,7 +184,7 @@ func TestCodeFlow(t *testing.T) {
 		back := visit(with)
 		got, err := finish(c, a, back)
 		if err != nil || got.Refresh == "" ||
-			fmt.Sprint(got.Name, got.Claims) != "ann@example.com{{"+i.Issuer()+" id-of-ann} example.com [ops]}" {
+			fmt.Sprint(got.Name, got.Claims) != "ann@example.com{{"+i.Issuer()+" id-of-ann} example.com [ops] [ann@example.com ann]}" {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 		_, err = finish(c, a, back)

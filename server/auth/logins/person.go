@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"errors"
+	"net/url"
 	"slices"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -61,7 +62,12 @@ func (s *Issuers) Page(ctx context.Context, c Client, a Attempt) (string, error)
 	if err := checkAddress("login page of the provider", i.Endpoint().AuthURL); err != nil {
 		return "", err
 	}
-	return c.config(i).AuthCodeURL(a.state, oidc.Nonce(a.nonce), oauth2.S256ChallengeOption(a.verifier)), nil
+	options := []oauth2.AuthCodeOption{oidc.Nonce(a.nonce), oauth2.S256ChallengeOption(a.verifier)}
+	more, _ := url.ParseQuery(c.Parameters) // Provider has checked them
+	for name := range more {
+		options = append(options, oauth2.SetAuthURLParam(name, more.Get(name)))
+	}
+	return c.config(i).AuthCodeURL(a.state, options...), nil
 }
 
 // Finish exchanges the code that a browser has brought back, with the parameter state, for the claims of the person.
@@ -78,6 +84,9 @@ func (s *Issuers) Finish(ctx context.Context, c Client, a Attempt, returned, cod
 	}
 	ctx = oidc.ClientContext(ctx, s.client)
 	t, err := c.config(i).Exchange(ctx, code, oauth2.VerifierOption(a.verifier))
+	if err == nil || refusesClient(err) { // strangers can cause other errors
+		s.outage.note(s.now(), err)
+	}
 	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refusal.ErrorCode != "" {
 		// Its description may quote the secret of the client.
 		return Answer{}, api.Errorf(api.CodeDenied, "the provider has refused the code with %.40q; begin again, and if it "+
@@ -104,6 +113,7 @@ var errRefused = errors.New("the provider does not renew the login")
 func (s *Issuers) refresh(ctx context.Context, c Client, token string) (Answer, error) {
 	i, err := s.find(ctx, c.Issuer)
 	if err != nil {
+		s.outage.note(s.now(), err)
 		return Answer{}, err
 	}
 	ctx = oidc.ClientContext(ctx, s.client)
@@ -111,6 +121,7 @@ func (s *Issuers) refresh(ctx context.Context, c Client, token string) (Answer, 
 	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refusal.ErrorCode == "invalid_grant" {
 		return Answer{}, errRefused
 	}
+	s.outage.note(s.now(), err)
 	if err != nil {
 		return Answer{}, away(c.Issuer, withoutBody(err))
 	}
@@ -134,7 +145,8 @@ func (s *Issuers) read(ctx context.Context, c Client, i *discovery, t *oauth2.To
 			return Answer{}, api.Errorf(api.CodeDenied, "the ID token is for another login or client; begin again")
 		}
 	}
-	lacksEmail := slices.Contains(c.Scopes, "email") && (all["email"] == nil || all["email_verified"] == nil)
+	lacksEmail := slices.Contains(c.Scopes, "email") &&
+		(all["email"] == nil || all["email_verified"] == nil && !c.TrustEmail)
 	if (all.find(c.GroupsClaim) == nil || lacksEmail) && i.UserInfoEndpoint() != "" {
 		var more claims
 		info, err := i.UserInfo(ctx, oauth2.StaticTokenSource(t))
@@ -149,6 +161,6 @@ func (s *Issuers) read(ctx context.Context, c Client, i *discovery, t *oauth2.To
 	answer, err := all.person(c.LoginProvider)
 	answer.Refresh = t.RefreshToken
 	answer.groupsUnsaid = raw == "" && all.find(c.GroupsClaim) == nil
-	answer.domainUnsaid = raw == "" && all["email_verified"] == nil
+	answer.domainUnsaid = raw == "" && all["email_verified"] == nil && (!c.TrustEmail || all["email"] == nil)
 	return answer, err
 }

@@ -98,6 +98,7 @@ func (r Renewer) renew(ctx context.Context, c Client, p *state.Person) error {
 	case failed == nil && answer.Claims.Domain == p.Domain && slices.Equal(answer.Claims.Groups, p.Groups):
 		cmd.Same = true
 	case failed == nil:
+		answer.Claims.Names = p.Names
 		cmd.Claims = &answer.Claims
 	case cmd.Sealed == nil:
 		return failed

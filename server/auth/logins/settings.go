@@ -54,7 +54,23 @@ func Provider(p api.LoginProvider, secret string) (api.LoginProvider, error) {
 		return p, api.Errorf(api.CodeInvalid, "a provider needs the ID and the secret of a client; the ID, each scope "+
 			"and the claim for groups are a line of at most %d bytes", claimMax)
 	}
-	return p, nil
+	return p, checkParameters(p.Parameters)
+}
+
+// checkParameters refuses the parameters of the provider's page that the rack sets itself, or that would replace those.
+func checkParameters(query string) error {
+	more, err := url.ParseQuery(query)
+	if err != nil || !plain(query) || more.Has("") {
+		return api.Errorf(api.CodeInvalid, "the parameters %.100q are not like prompt=consent, in at most %d bytes", query,
+			claimMax)
+	}
+	for _, own := range []string{"client_id", "code_challenge", "code_challenge_method", "nonce", "redirect_uri",
+		"request", "request_uri", "response_mode", "response_type", "scope", "state"} {
+		if more.Has(own) {
+			return api.Errorf(api.CodeInvalid, "the rack decides the parameter %s itself; leave it out", own)
+		}
+	}
+	return nil
 }
 
 // Rule checks a rule, and returns it with its defaults.
@@ -77,7 +93,9 @@ func Rule(r api.LoginRule) (api.LoginRule, error) {
 	case !api.UserRole(r.Role):
 		return invalid("its role is none of a token; see: slipway logins rules set --help")
 	case r.Role == api.RoleAdmin && (limited || r.Jobs != nil):
-		return invalid("the role admin is for people, and for the whole rack; use the role deployer")
+		return invalid("the role admin is for people, and for the whole rack; use the role deployer, or team-admin")
+	case r.Role == api.RoleTeamAdmin && (len(r.Teams) == 0 || len(r.Apps) > 0 || r.Jobs != nil):
+		return invalid("the role team-admin is for people, and for teams; name one with --team, and no app")
 	case len(r.Apps) > listMax || len(r.Teams) > listMax:
 		return invalid("it can have at most 100 apps, and as many teams")
 	case r.Jobs == nil:

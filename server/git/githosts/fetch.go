@@ -1,17 +1,13 @@
 package githosts
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -40,6 +36,8 @@ type Fetch struct {
 	Paths []string
 	// Work is an empty directory for git, and Into one for the files.
 	Work, Into string
+	// Private reports whether the token may be used for a submodule with a name; nil allows none.
+	Private func(repository string) bool
 }
 
 // Fetched describes a commit.
@@ -63,17 +61,21 @@ func (r Repository) Fetch(ctx context.Context, f Fetch) (got Fetched, err error)
 	if !commitRule.MatchString(f.Commit) {
 		return got, api.Errorf(api.CodeInvalid, "%.80q is no commit", f.Commit)
 	}
-	g, err := r.openGit(ctx, f)
+	token, err := r.token(ctx)
 	if err != nil {
 		return got, err
 	}
-	from := r.host.URL + "/" + r.Name + ".git"
+	from := remote{r, token}
+	g, err := from.openGit(ctx, f)
+	if err != nil {
+		return got, err
+	}
 	// After a force push, the host may not have the older commit any more.
-	compare := commitRule.MatchString(f.Since) && len(f.Paths) > 0 && g.fetch(ctx, from, f.Commit, f.Since) == nil
+	compare := commitRule.MatchString(f.Since) && len(f.Paths) > 0 && g.fetch(ctx, from.url(), f.Commit, f.Since) == nil
 	if compare {
 		got.Unchanged, err = g.unchanged(ctx, f)
 	} else {
-		err = g.fetch(ctx, from, f.Commit)
+		err = g.fetch(ctx, from.url(), f.Commit)
 	}
 	if err != nil || got.Unchanged {
 		return got, err
@@ -87,16 +89,26 @@ func (r Repository) Fetch(ctx context.Context, f Fetch) (got Fetched, err error)
 	for _, email := range words[1:min(len(words), 3)] {
 		got.Emails = append(got.Emails, line(email))
 	}
-	return got, g.write(ctx, f, time.Unix(seconds, 0))
+	return got, writeTree(ctx, g, &from, f, time.Unix(seconds, 0))
 }
 
-func (r Repository) openGit(ctx context.Context, f Fetch) (*git, error) {
-	token, err := r.token(ctx)
-	if err != nil {
-		return nil, err
+// remote is a repository with the token that opens it; "" for none.
+type remote struct {
+	Repository
+	token string
+}
+
+func (r remote) url() string { return r.host.URL + "/" + r.Name + ".git" }
+
+func (r remote) authorization() string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(r.pick("x-access-token:", "oauth2:")+r.token))
+}
+
+func (r remote) openGit(ctx context.Context, f Fetch) (*git, error) {
+	if r.token == "" {
+		return newGit(ctx, f, r.host.Roots)
 	}
-	login := base64.StdEncoding.EncodeToString([]byte(r.pick("x-access-token:", "oauth2:") + token))
-	return newGit(ctx, f, r.host.Roots, [2]string{"http.extraHeader", "Authorization: Basic " + login})
+	return newGit(ctx, f, r.host.Roots, [2]string{"http.extraHeader", "Authorization: " + r.authorization()})
 }
 
 // FetchPublic writes directories of a commit in a repository that needs no login, each into the directory that it is
@@ -116,7 +128,7 @@ func FetchPublic(ctx context.Context, url, commit, work string, dirs map[string]
 			break
 		}
 		if _, missing := g.run(ctx, "cat-file", "-e", commit+":"+dir); missing == nil {
-			err = g.write(ctx, Fetch{Commit: commit, Dir: dir, Into: into}, time.Now())
+			err = writeTree(ctx, g, nil, Fetch{Commit: commit, Dir: dir, Into: into}, time.Now())
 		}
 	}
 	return err
@@ -218,137 +230,18 @@ func (g *git) unchanged(ctx context.Context, f Fetch) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	paths, err := patternmatcher.New(f.Paths)
+	changed, err := matchesAny(f.Paths, strings.Split(out, "\x00"))
+	return !changed, err
+}
+
+// matchesAny reports whether some patterns match one of some files.
+func matchesAny(patterns, files []string) (bool, error) {
+	paths, err := patternmatcher.New(patterns)
 	if err != nil {
 		return false, err
 	}
-	return !slices.ContainsFunc(strings.Split(out, "\x00"), func(name string) bool {
+	return slices.ContainsFunc(files, func(name string) bool {
 		matches, err := paths.MatchesOrParentMatches(name)
 		return name != "" && (matches || err != nil)
 	}), nil
-}
-
-// blob is a file or a link of a commit.
-type blob struct {
-	mode, id, name string
-	size           int64
-}
-
-// blobs lists the files below the directory, by their paths in it.
-func (g *git) blobs(ctx context.Context, f Fetch) (all []blob, err error) {
-	out, err := g.run(ctx, "ls-tree", "-r", "-l", "-z", f.Commit, "--", path.Clean(f.Dir)+"/")
-	if err != nil {
-		return nil, err
-	}
-	var size api.Bytes
-	for entry := range strings.SplitSeq(out, "\x00") {
-		about, name, _ := strings.Cut(entry, "\t")
-		words := strings.Fields(about)
-		if len(words) != 4 {
-			continue
-		}
-		b := blob{mode: words[0], id: words[2], name: strings.TrimPrefix(name, f.Dir+"/")}
-		b.size, _ = strconv.ParseInt(words[3], 10, 64) // a submodule has none
-		switch all, size = append(all, b), size+api.Bytes(b.size); {
-		case words[1] != "blob":
-			return nil, api.Errorf(api.CodeInvalid,
-				"%.200q is a submodule, which the rack does not fetch; commit its files, or use slipway deploy", name)
-		case !fs.ValidPath(b.name) || b.mode == linkMode && b.size > 4<<10:
-			return nil, api.Errorf(api.CodeInvalid, "%.200q cannot be a file of a source; rename or remove it", name)
-		case len(all) > filesMax:
-			return nil, errTooMuch
-		case size > sizeMax:
-			return nil, api.Errorf(api.CodeInvalid, "the files of the commit are larger than %s, the limit", sizeMax)
-		}
-	}
-	if len(all) == 0 {
-		return nil, api.Errorf(api.CodeInvalid, "the commit has no files in the directory %q", path.Clean(f.Dir))
-	}
-	return all, nil
-}
-
-const linkMode = "120000"
-
-// write writes the files itself, so that no attribute or filter of the repository acts.
-func (g *git) write(ctx context.Context, f Fetch, at time.Time) error {
-	all, err := g.blobs(ctx, f)
-	if err != nil {
-		return err
-	}
-	root, err := os.OpenRoot(f.Into)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	var ids strings.Builder
-	for _, b := range all {
-		ids.WriteString(b.id + "\n")
-	}
-	c := g.command(ctx, "cat-file", "--batch")
-	c.Stdin = strings.NewReader(ids.String())
-	pipe, err := c.StdoutPipe()
-	if err == nil {
-		err = c.Start()
-	}
-	if err != nil {
-		return err
-	}
-	defer func() { _, _ = pipe.Close(), c.Wait() }() // a failure shows as a file that is cut
-	in := bufio.NewReader(pipe)
-	for _, b := range all {
-		if err := writeBlob(root, b, in, at); errors.Is(err, io.EOF) || errors.Is(err, syscall.ENOSPC) {
-			return fmt.Errorf("write %.200q: %w", b.name, err)
-		} else if err != nil {
-			return api.Errorf(api.CodeInvalid, "%.200q: %w", b.name, err)
-		}
-	}
-	return settle(root)
-}
-
-// settle gives directories their mode, whatever the umask of the server is. It refuses a link that leads out, and so to
-// the files of the server.
-func settle(root *os.Root) error {
-	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir():
-			return root.Chmod(name, 0o755)
-		case d.Type() == fs.ModeSymlink:
-			if _, err := root.Stat(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return api.Errorf(api.CodeInvalid,
-					"the link %.200q leads out of the directory of the app; create it in the Dockerfile instead", name)
-			}
-		}
-		return nil
-	})
-}
-
-const lfsPointer = "version https://git-lfs.github.com/spec/v1\n"
-
-func writeBlob(root *os.Root, b blob, in *bufio.Reader, at time.Time) error {
-	if _, err := in.ReadString('\n'); err != nil { // its header
-		return err
-	}
-	defer in.Discard(1) //nolint:errcheck // the newline after it; the next header tells of a failure
-	if err := root.MkdirAll(path.Dir(b.name), 0o755); err != nil {
-		return err
-	}
-	if b.mode == linkMode {
-		var to strings.Builder
-		if _, err := io.CopyN(&to, in, b.size); err != nil {
-			return err
-		}
-		return root.Symlink(to.String(), b.name)
-	}
-	if first, _ := in.Peek(min(len(lfsPointer), int(b.size))); string(first) == lfsPointer {
-		return errors.New("it is in Git LFS, which the rack does not fetch; commit the file itself, or use slipway deploy")
-	}
-	mode := map[bool]fs.FileMode{false: 0o644, true: 0o755}[b.mode == "100755"]
-	file, err := root.OpenFile(b.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	_, err = io.CopyN(file, in, b.size)
-	return errors.Join(err, file.Chmod(mode), file.Close(), root.Chtimes(b.name, at, at))
 }

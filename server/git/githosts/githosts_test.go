@@ -83,6 +83,7 @@ func TestGitHubApp(t *testing.T) {
 			"GET " + repo + "/commits/" + sha + "/status": `{"state": "success", "statuses": [{"context": "ci", "state": "success"}]}`,
 			"GET " + repo + "/commits/" + sha + "/check-runs": `{"total_count": 2, "check_runs": [
 				{"name": "ci", "status": "in_progress", "conclusion": null}, {"name": "b", "status": "completed", "conclusion": "timed_out"}]}`,
+			"GET " + repo + "/commits/" + sha + "/check-suites": `{"check_suites": []}`,
 			"GET " + repo + "/issues/3/comments": `[{"id": 1, "body": "<!-- m -->", "user": {"login": "bob"}},
 				{"id": 2, "body": "<!-- m -->", "user": {"login": "rack[bot]"}}, {"id": 3, "body": "yes", "user": {"login": "bob"}},
 				{"id": 4, "body": "yes\r\n", "user": {"login": "ann"}}]`,
@@ -99,14 +100,14 @@ func TestGitHubApp(t *testing.T) {
 	must(t, rsa.VerifyPKCS1v15(&key.PublicKey, crypto.SHA256, sum[:], signature))
 	r, err := h.Repository(0, "acme/shop").Refresh(ctx)
 	must(t, err)
-	want(t, "{"+sha+" Fix ann}")(r.Head(ctx, "a/b#c"))
-	want(t, "{  }")(r.Head(ctx, "gone"))
-	want(t, "[{{3 T main "+sha+" bob true} u}]")(r.Pulls(ctx, "main", []int{3, 4}))
+	want(t, "{"+sha+" Fix ann  false}")(r.Head(ctx, "a/b#c"))
+	want(t, "{    false}")(r.Head(ctx, "gone"))
+	want(t, "[{{3 T main "+sha+" bob true false} u false []}]")(r.Pulls(ctx, "main", []int{3, 4}))
 	want(t, "map[b:failure ci:pending]")(r.Checks(ctx, sha))
-	want(t, "ann")(r.Approver(ctx, 3, "yes"))
+	want(t, "{ann false}")(r.Approver(ctx, 3, "yes"))
 	want(t, "2")(r.PutComment(ctx, 3, 0, "<!-- m -->", "text"))
 	must(t, r.PutHook(ctx, "https://rack.test/hook", "s"))
-	err = r.SetStatus(ctx, sha, "n", "success", "d", "u")
+	err = r.SetStatus(ctx, Status{Commit: sha, Name: "n", State: "success", Text: "d", Link: "u"})
 	want(t, `ghs_1 {"context":"n","description":"d","state":"success","target_url":"u"}`)(sent("POST "+repo+"/statuses/"+sha), err)
 	if got := sent("POST /app/installations/9/access_tokens"); !strings.HasSuffix(got, `{"repository_ids":[7]}`) {
 		t.Errorf("the token is not for one repository: %s", got)
@@ -129,23 +130,24 @@ func TestGitLab(t *testing.T) {
 			{"id": 2, "body": "yes", "author": {"id": 6, "username": "ann"}}]`,
 		"GET " + repo + "/members/all/5": `{"access_level": 20}`, "GET " + repo + "/members/all/6": `{"access_level": 30}`,
 		"POST " + repo + "/merge_requests/3/notes": `{"id": 8}`, "PUT " + repo + "/merge_requests/3/notes/8": `{}`,
-		"GET " + repo + "/hooks": `[{"id": 2, "url": "u"}]`, "DELETE " + repo + "/hooks/2": ``, "POST " + repo + "/hooks": `{}`,
+		"GET " + repo + "/pipelines": `[{"id": 5}]`,
+		"GET " + repo + "/hooks":     `[{"id": 2, "url": "u"}]`, "DELETE " + repo + "/hooks/2": ``, "POST " + repo + "/hooks": `{}`,
 		"POST " + repo + "/statuses/" + sha: `400 {"message": "Cannot transition status via :run from :running"}`,
 	})
 	ctx := t.Context()
 	want(t, "bot")(h.Login(ctx))
 	r, err := h.Repository(0, "acme/web/shop").Refresh(ctx)
 	must(t, err)
-	want(t, "{"+sha+" Fix ann@example.test}")(r.Head(ctx, "a/b"))
-	want(t, "[{{3 T f "+sha+" bob false} u}]")(r.Pulls(ctx, "main", nil))
+	want(t, "{"+sha+" Fix ann@example.test  false}")(r.Head(ctx, "a/b"))
+	want(t, "[{{3 T f "+sha+" bob false false} u false []}]")(r.Pulls(ctx, "main", nil))
 	want(t, "map[a:pending]")(r.Checks(ctx, sha))
-	want(t, "ann")(r.Approver(ctx, 3, "yes"))
+	want(t, "{ann false}")(r.Approver(ctx, 3, "yes"))
 	want(t, "8")(r.PutComment(ctx, 3, 0, "m", "text"))
 	want(t, "8")(r.PutComment(ctx, 3, 8, "m", "text"))
 	err = r.PutHook(ctx, "u", "s")
 	want(t, "glpat")(sent("DELETE "+repo+"/hooks/2"), err)
-	err = r.SetStatus(ctx, sha, "n", "pending", "d", "u")
-	want(t, `glpat {"description":"d","name":"n","state":"running","target_url":"u"}`)(sent("POST "+repo+"/statuses/"+sha), err)
+	err = r.SetStatus(ctx, Status{Commit: sha, Name: "n", State: "pending", Text: "d", Link: "u"})
+	want(t, `glpat {"description":"d","name":"n","pipeline_id":5,"state":"running","target_url":"u"}`)(sent("POST "+repo+"/statuses/"+sha), err)
 	want(t, "7")(RepositoryOf([]byte(`{"object_kind": "push", "project": {"id": 7}, "repository": {"name": "shop"}}`)), nil)
 }
 
@@ -210,7 +212,6 @@ func TestFetch(t *testing.T) {
 	want(t, "{false [a@example.test a@example.test]}one")(fetch(Fetch{Commit: second, Dir: "web", Since: sha, Paths: paths}))
 	for _, c := range [][2]string{
 		{"ln -s ../other web/bad", "leads out"},
-		{"rm web/bad; printf '" + lfsPointer + "' > web/bad", "LFS"},
 		{"rm web/bad; after='git update-index --add --cacheinfo 160000," + sha + ",web/sub'", "submodule"},
 		{"rm -r web", "no files"},
 	} {

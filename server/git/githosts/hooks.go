@@ -9,9 +9,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	"slipway/api"
 )
+
+var githubEvents = []string{"push", "pull_request", "issue_comment", "status", "check_suite"}
 
 // PutHook lets the host send the webhooks of a repository to a URL. It changes the hook that leads there already.
 func (r Repository) PutHook(ctx context.Context, to, secret string) error {
@@ -20,8 +23,7 @@ func (r Repository) PutHook(ctx context.Context, to, secret string) error {
 		return r.host.asApp(ctx, "PATCH /app/hook/config", config, nil)
 	}
 	body := map[api.GitKind]object{
-		api.GitHub: {"active": true, "config": config,
-			"events": []string{"push", "pull_request", "issue_comment", "status", "check_suite"}},
+		api.GitHub: {"active": true, "config": config, "events": githubEvents},
 		api.Gitea: {"active": true, "config": config, "type": "gitea",
 			"events": []string{"push", "delete", "pull_request", "issue_comment", "status"}},
 		api.GitLab: {"url": to, "token": secret, "push_events": true, "merge_requests_events": true, "note_events": true,
@@ -44,6 +46,22 @@ func (r Repository) PutHook(ctx context.Context, to, secret string) error {
 		}
 	}
 	return r.call(ctx, "POST /hooks", body, nil)
+}
+
+// StrayHook returns where GitHub sends the events of the App, if that is a domain for examples; "" otherwise.
+func (h *Host) StrayHook(ctx context.Context) (string, error) {
+	if h.key == nil {
+		return "", nil
+	}
+	var config struct{ URL string }
+	err := h.asApp(ctx, "GET /app/hook/config", nil, &config)
+	if Missing(err) { // it has none
+		return "", nil
+	}
+	if to, _ := url.Parse(config.URL); to == nil || to.Hostname() != "example.com" {
+		return "", err
+	}
+	return line(config.URL), nil
 }
 
 // Proves reports whether a delivery comes from somebody who knows the secret.

@@ -1,7 +1,7 @@
 // Package githosts speaks with GitHub, GitLab and Gitea: their APIs, their webhooks, and git itself.
 //
-// A credential goes only to the URL that an admin has given. No address from an answer is used, and no redirect to
-// another server is followed.
+// A credential goes only to the URL that an admin has given. No redirect to another server is followed. The only
+// address from an answer that is used is that of a file in Git LFS, whose hash is known.
 package githosts
 
 import (

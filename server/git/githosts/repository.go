@@ -3,6 +3,7 @@ package githosts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -104,8 +105,10 @@ func list[P any, T comparable](ctx context.Context, r Repository, path string, i
 			return all, nil
 		}
 	}
-	return nil, fmt.Errorf("%s lists more than %d entries at %s", r.host.URL, len(all), path)
+	return nil, fmt.Errorf("%s lists %w at %s; the limit is %d", r.host.URL, errLongList, path, len(all))
 }
+
+var errLongList = errors.New("too many entries")
 
 func whole[T any](page []T) []T { return page }
 
@@ -129,34 +132,4 @@ func (r Repository) Refresh(ctx context.Context) (Repository, error) {
 		return r, fmt.Errorf("%s names the repository %.100q, which the rack cannot use", r.host.URL, name)
 	}
 	return Repository{got.ID, cmp.Or(got.Name, got.Path), got.Default, r.host}, nil
-}
-
-// Head is the newest commit of a branch. Author is an account, or else an e-mail address.
-type Head struct{ Commit, Title, Author string }
-
-// Head returns the head of a branch; the zero value if there is no such branch.
-func (r Repository) Head(ctx context.Context, branch string) (Head, error) {
-	var got struct {
-		Name   string
-		Commit struct {
-			ID, SHA, Message string
-			Author           user
-			Email            string `json:"author_email"`
-			Commit           struct{ Message string }
-		}
-	}
-	name := url.PathEscape(branch)
-	err := r.call(ctx, r.pick("GET /branches/"+strings.ReplaceAll(name, "%2F", "/"), "GET /repository/branches/"+name),
-		nil, &got)
-	c := got.Commit
-	switch commit := cmp.Or(c.SHA, c.ID); {
-	case Missing(err) || err == nil && got.Name != branch: // a branch that was renamed redirects
-		return Head{}, nil
-	case err != nil:
-		return Head{}, err
-	case !commitRule.MatchString(commit):
-		return Head{}, fmt.Errorf("%s names no commit for the branch", r.host.URL)
-	default:
-		return Head{commit, line(cmp.Or(c.Message, c.Commit.Message)), cmp.Or(c.Author.name(), line(c.Email))}, nil
-	}
 }

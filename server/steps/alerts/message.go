@@ -63,7 +63,7 @@ func (p *pass) troubleMessage(tracks []*track) api.Message {
 // effects returns the troubles that the channel does not hear of, because some others explain them.
 func (p *pass) effects(of []*track) (list []*track) {
 	for _, t := range p.visible {
-		if t.root() == of[0].root() && p.w.explainedTo(p.channel.App, t) && !slices.Contains(of, t) {
+		if t.root() == of[0].root() && p.w.explainedTo(p.channel.Owner(), t) && !slices.Contains(of, t) {
 			list = append(list, t)
 		}
 	}
@@ -101,11 +101,21 @@ func (p *pass) overMessage(i *state.Incident, last time.Time) api.Message {
 // deploymentMessage says how a deployment has ended.
 func (p *pass) deploymentMessage(d *api.Deployment) api.Message {
 	release := "release " + string(d.Release)
-	if r, ok := p.v.Release(d.Release); ok {
-		release = fmt.Sprintf("v%d", r.Number)
+	m := api.Message{Type: api.MessageDeployment, App: d.App, Deployment: d.ID, Status: d.Status}
+	r, known := p.v.Release(d.Release)
+	if known {
+		release, m.Evidence = fmt.Sprintf("v%d", r.Number), p.origin(r.Build)
 	}
-	m := api.Message{Type: api.MessageDeployment, App: d.App, Deployment: d.ID, Status: d.Status,
-		Summary: release + " is live", Evidence: []string{"deployed by " + d.Author}}
+	m.Evidence = append(m.Evidence, "deployed by "+d.Author)
+	for _, one := range p.v.Proposals(d.App) {
+		if one.Deployment == d.ID && one.Approver != "" {
+			m.Evidence = append(m.Evidence, "approved by "+one.Approver)
+		}
+	}
+	m.Summary = release + " is live"
+	if before, ok := p.v.Release(d.Previous); ok && known && p.goesBack(before, r) {
+		m.Summary += fmt.Sprintf(": a rollback from v%d", before.Number)
+	}
 	if d.Status == api.DeploySucceeded {
 		return m
 	}
@@ -118,16 +128,33 @@ func (p *pass) deploymentMessage(d *api.Deployment) api.Message {
 	return m
 }
 
+// goesBack reports whether a release has an older build than the one before it.
+func (p *pass) goesBack(before, r *api.Release) bool {
+	left, ok1 := p.v.Build(before.Build)
+	reached, ok2 := p.v.Build(r.Build)
+	return ok1 && ok2 && reached.Created.Before(left.Created)
+}
+
+// origin names the commit of a build, and who has made it.
+func (p *pass) origin(id api.BuildID) []string {
+	if c := p.v.CommitOf(id); c.Hash != "" {
+		return []string{c.String()}
+	}
+	return nil
+}
+
 // proposalMessage says that a proposal waits for a person, or has failed.
-func proposalMessage(p *api.Proposal) api.Message {
-	m := api.Message{Type: api.MessageProposal, App: p.App, Proposal: p.ID,
-		Summary: "a proposal waits for an approval: " + p.Summary, Evidence: []string{"proposed by " + p.Author, p.Reason},
-		Next: []string{withApp("slipway proposals info "+string(p.ID), p.App)}}
-	if p.Status != api.ProposalWaiting {
-		m.Summary = fmt.Sprintf("a proposal has ended as %s: %s", p.Status, p.Summary)
+func (p *pass) proposalMessage(one *api.Proposal) api.Message {
+	m := api.Message{Type: api.MessageProposal, App: one.App, Proposal: one.ID,
+		Summary:  "a proposal waits for an approval: " + one.Summary,
+		Evidence: append(p.origin(one.Build), "proposed by "+one.Author, one.Reason),
+		Next:     []string{withApp("slipway proposals info "+string(one.ID), one.App)}}
+	if one.Status != api.ProposalWaiting {
+		m.Summary = fmt.Sprintf("a proposal has ended as %s: %s", one.Status, one.Summary)
+		m.Evidence = append(p.hidden(one.App, []string{one.Cause}), m.Evidence...)
 		return m
 	}
-	m.Next = append(m.Next, withApp("slipway proposals approve "+string(p.ID), p.App))
+	m.Next = append(m.Next, withApp("slipway proposals approve "+string(one.ID), one.App))
 	return m
 }
 

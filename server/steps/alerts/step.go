@@ -17,19 +17,25 @@ type Values func(app api.AppName) (values []Value, known bool)
 
 // Step returns what each channel must be told now.
 func Step(v *state.View, w *Watch, values Values) (cmds []state.Command) {
-	byApp := map[api.AppName][]*track{}
+	byOwner := map[string][]*track{}
 	for i := range w.troubles {
 		t := w.tracks[w.troubles[i].Key]
-		byApp[""] = append(byApp[""], t)
-		if t.trouble.App != "" {
-			byApp[t.trouble.App] = append(byApp[t.trouble.App], t)
+		owners := []string{""}
+		if app := t.trouble.App; app != "" {
+			owners = append(owners, string(app))
+		}
+		if team := v.TeamOf(t.trouble.App); team != nil {
+			owners = append(owners, api.ChannelKey{Team: team.Name}.Owner())
+		}
+		for _, owner := range owners {
+			byOwner[owner] = append(byOwner[owner], t)
 		}
 	}
 	for c := range v.Channels() {
 		if c.Kind == api.ChannelHeartbeat {
 			continue
 		}
-		p := &pass{v: v, w: w, values: values, channel: c, visible: byApp[c.App],
+		p := &pass{v: v, w: w, values: values, channel: c, visible: byOwner[c.Owner()],
 			cmd: state.TellChannel{Channel: c.ChannelKey, Turn: c.Turn}}
 		p.deployments()
 		p.proposals()
@@ -47,7 +53,7 @@ type pass struct {
 	w       *Watch
 	values  Values
 	channel *state.Channel
-	visible []*track // the troubles of its app, or all
+	visible []*track // the troubles of its app, of its team, or all
 	cmd     state.TellChannel
 }
 
@@ -114,8 +120,8 @@ func (p *pass) begin(told map[string]bool) {
 
 // wanted reports whether the channel should hear of a trouble.
 func (p *pass) wanted(t *track) bool {
-	own := t.trouble.Key == api.TroubleKey(api.TroubleChannel, p.channel.App, p.channel.Name)
-	return !own && !p.w.explainedTo(p.channel.App, t) && !p.silenced(t) &&
+	own := t.trouble.Key == api.TroubleKey(api.TroubleChannel, p.channel.App, p.channel.Object())
+	return !own && !p.w.explainedTo(p.channel.Owner(), t) && !p.silenced(t) &&
 		!(p.channel.Deployments && isFailedDeployment(p.v, t.trouble, p.channel.Created))
 }
 
@@ -154,16 +160,26 @@ func (p *pass) deployments() {
 	p.cmd.Told = p.channel.Untold
 }
 
-// proposals tells of the proposals that wait for a person, or have failed.
+// proposals tells of the proposals that wait for a person, or have failed. Nobody is asked before the evidence is
+// there.
 func (p *pass) proposals() {
 	for _, key := range p.channel.Proposals {
-		if one, ok := p.v.Proposal(key); ok && (one.Status == api.ProposalFailed ||
-			one.Status == api.ProposalStale && one.Author == "rack" ||
-			one.Status == api.ProposalWaiting && one.Approver == "") {
-			p.send(proposalMessage(&one.Proposal))
+		one, ok := p.v.Proposal(key)
+		asks := ok && one.Status == api.ProposalWaiting && one.Approver == ""
+		if asks && lacksEvidence(p.v.Gates(one, p.w.now)) {
+			continue
 		}
+		if asks || ok && (one.Status == api.ProposalFailed || one.Status == api.ProposalStale && one.Author == "rack") {
+			p.send(p.proposalMessage(&one.Proposal))
+		}
+		p.cmd.Proposals = append(p.cmd.Proposals, key)
 	}
-	p.cmd.Proposals = p.channel.Proposals
+}
+
+func lacksEvidence(gates []api.Gate) bool {
+	return slices.ContainsFunc(gates, func(g api.Gate) bool {
+		return !g.Open && (g.Name == api.GateReceipt || g.Name == api.GateWait || g.Name == api.GateTests)
+	})
 }
 
 // isFailedDeployment reports whether a trouble is about a deployment that has failed after a time, and not about a hook

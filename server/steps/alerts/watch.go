@@ -106,8 +106,8 @@ func (t *track) root() *track {
 
 // explainedTo reports whether the channels of an app, or with "" those of the rack, are told of the cause of a trouble
 // instead. After its cause has ended, a trouble has a minute to end as well.
-func (w *Watch) explainedTo(app api.AppName, t *track) bool {
-	return w.now.Sub(t.explained) < Lasts && (app == "" || t.inApp)
+func (w *Watch) explainedTo(owner string, t *track) bool {
+	return w.now.Sub(t.explained) < Lasts && (owner == "" || t.inApp)
 }
 
 // over reports whether a trouble is over, and when it was last seen.

@@ -3,6 +3,7 @@ package git
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -24,6 +25,7 @@ func (p *pass) followPulls() {
 	open, asked := []Pull(nil), g.Previews == nil || !g.Ended.IsZero()
 	if !asked && p.Seen != nil {
 		open, asked = p.Seen.Pulls[g.Branch]
+		open = slices.DeleteFunc(slices.Clone(open), func(o Pull) bool { return !p.wants(o) })
 	}
 	for _, k := range known {
 		isOpen := slices.ContainsFunc(open, func(o Pull) bool { return o.Number == k.Number })
@@ -36,6 +38,7 @@ func (p *pass) followPulls() {
 	}
 	count := len(known)
 	for _, o := range open {
+		o.Unheeded = o.Unheeded && p.v.Format() >= state.FormatCompany
 		switch k, ok := p.v.Pull(g.App, o.Number); {
 		case !ok && (count >= pullsMax || o.Fork && count >= pullsMax/2):
 		case !ok:
@@ -52,9 +55,17 @@ func (p *pass) followPulls() {
 		if len(p.Commands) == 0 && k.Closed.IsZero() &&
 			(last == nil || last.Commit != k.Commit || last.Created.Before(k.Opened)) {
 			p.start(api.GitRun{Pull: k.Number, Target: state.PreviewName(g.App, k.Number), Branch: k.Branch,
-				Commit: k.Commit, Title: k.Title, Author: k.Author})
+				Commit: k.Commit, Title: k.Title, Author: Actor(g.Host, k.Author)})
 		}
 	}
+}
+
+// wants reports whether a pull request should have a preview. One that becomes a draft keeps the one that it has.
+func (p *pass) wants(o Pull) bool {
+	set := p.g.Previews
+	k, known := p.v.Pull(p.g.App, o.Number)
+	return (!o.Draft || set.Drafts || known && k.Closed.IsZero()) &&
+		(set.Label == "" || slices.ContainsFunc(o.Labels, func(l string) bool { return strings.EqualFold(l, set.Label) }))
 }
 
 // admit lets the run of a pull request begin, if its commit may run and there is room.

@@ -14,7 +14,7 @@ import (
 func StatusOf(r *api.GitRun) (state, text string) {
 	switch r.Status {
 	case api.RunWaiting:
-		return "pending", "Waits for checks, an approval or room"
+		return "pending", "Waits for checks, a pause, an approval or room"
 	case api.RunQueued, api.RunBuilding:
 		return "pending", "Building " + string(r.Target)
 	case api.RunHeld:
@@ -24,6 +24,9 @@ func StatusOf(r *api.GitRun) (state, text string) {
 	case api.RunLive:
 		return "success", "Live in " + string(r.Target)
 	case api.RunSkipped:
+		if r.Skip {
+			return "success", "Not deployed: its message asks for that"
+		}
 		return "success", "Not deployed: it changes nothing for " + string(r.App)
 	case api.RunBlocked:
 		return "error", "Not deployed: its checks have not passed"
@@ -78,11 +81,17 @@ func CommentOf(v *state.View, k *state.Pull) string {
 	case k.Unapproved():
 		text = "this commit of a fork runs only when somebody with write access has read it, and comments:\n\n    " +
 			ApproveCommand(k.Commit)
+		if k.Unheeded {
+			text += "\n\nSuch a comment is here, but it does not count: the host has not told the rack that its writer can push."
+		}
 	case r.Status == api.RunLive && (!exists || a.Deleting):
-		text = "removed. The next commit brings it back."
+		text = "removed, because it has expired, its team needs the room, or somebody has deleted it. " +
+			"The next commit brings it back."
 	case r.Status == api.RunWaiting && r.Message != "":
 		text = r.Message + "."
-	case r.Status == api.RunLive || r.Status == api.RunFailed || r.Status == api.RunSkipped:
+	case r.Status == api.RunFailed:
+		text = fmt.Sprintf("failed, commit %s. For the cause, run: `slipway previews -a %s`", r.Commit, k.App)
+	case r.Status == api.RunLive || r.Status == api.RunSkipped:
 		text = fmt.Sprintf("%s, commit %s.", r.Status, r.Commit)
 	default:
 		text = fmt.Sprintf("deploying commit %s.", r.Commit)

@@ -17,6 +17,10 @@ const (
 	checksSettle = 30 * time.Second
 	// checksMax is how long a run waits for checks.
 	checksMax = 2 * time.Hour
+	// waitingMax is how many runs may be newer than one that still waits for its checks.
+	waitingMax = 10
+	// renewAfter is how long a commit whose proposal has become stale leaves the app to the change that has caused that.
+	renewAfter = 10 * time.Second
 	// OwnChecks begins the names of the statuses that racks give to commits.
 	OwnChecks = "slipway/"
 )
@@ -25,6 +29,12 @@ const (
 func (p *pass) advance() {
 	newer := map[int]api.GitRunStatus{} // by pull request: of a later run, if possible one that has got past waiting
 	for _, r := range p.runs {
+		if r.Skip {
+			if !r.Status.Ended() {
+				p.move(r, api.RunSkipped, "its message asks for that")
+			}
+			continue
+		}
 		later := newer[r.Pull]
 		if later == "" || !overtakes(later) {
 			newer[r.Pull] = r.Status
@@ -43,6 +53,9 @@ func (p *pass) advance() {
 			p.followBuild(r, b, why)
 		case why != "":
 			p.move(r, api.RunSuperseded, why)
+		case r.Status == api.RunWaiting && r.Pull == 0 && p.g.PausedBy != "" && !r.Forced:
+			p.move(r, api.RunWaiting, fmt.Sprintf("%s has paused deployments; to go on: slipway git resume -a %s",
+				p.g.PausedBy, r.App))
 		case r.Status == api.RunWaiting && r.Pull == 0:
 			status, message := p.checks(r)
 			p.move(r, status, message)
@@ -73,10 +86,24 @@ func (p *pass) unwanted(r *api.GitRun, later api.GitRunStatus, built bool) strin
 		return "the app was disconnected"
 	case r.Pull != 0 && (!ok || !pull.Closed.IsZero()):
 		return "the preview was removed"
-	case later != "" && (overtakes(later) || r.Status == api.RunWaiting && !built):
+	case later != "" && (overtakes(later) || r.Status == api.RunWaiting && !built && !p.mayGoFirst(r)):
 		return "there is a newer run"
 	}
 	return ""
+}
+
+// mayGoFirst reports whether a run may go on waiting for its checks while a newer one does. Those of the newer one may
+// fail, or never come. But a force push may have taken its commit from the branch.
+func (p *pass) mayGoFirst(r *api.GitRun) bool {
+	g := p.g
+	if r.Pull != 0 || !g.Wait || g.Tag != "" || r.Branch != g.Branch || g.PausedBy != "" || g.Runs-r.Number > waitingMax {
+		return false
+	}
+	if p.Seen == nil || p.Seen.Problem != "" { // it has no results then
+		return true
+	}
+	history := p.Seen.History[p.Seen.Heads[g.Follows()].Commit]
+	return slices.ContainsFunc(history, func(h Head) bool { return h.Commit == r.Commit })
 }
 
 // olderBuilds reports whether the build of an older run has not ended yet. It could still be deployed.
@@ -114,7 +141,7 @@ func (p *pass) checks(r *api.GitRun) (api.GitRunStatus, string) {
 	}
 	by := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(results)) {
-		if !strings.HasPrefix(name, OwnChecks) {
+		if !strings.HasPrefix(name, OwnChecks) && !slices.Contains(p.g.Ignore, name) {
 			by[results[name]] = append(by[results[name]], name)
 		}
 	}
@@ -130,7 +157,7 @@ func (p *pass) checks(r *api.GitRun) (api.GitRunStatus, string) {
 	case len(by["pending"]) == 0 && len(by["success"]) > 0 &&
 		(len(p.g.Checks) > 0 || p.Seen.At.Sub(r.Created) >= checksSettle):
 		return api.RunQueued, ""
-	case p.Now.Sub(r.Created) > checksMax:
+	case p.Now.Sub(r.Created) > checksMax && p.Seen != nil:
 		return api.RunBlocked, fmt.Sprintf("no result within %d hours of: %s", checksMax/time.Hour, awaited)
 	}
 	return api.RunWaiting, "waits for " + awaited
@@ -186,9 +213,40 @@ func (p *pass) followProposal(r *api.GitRun, b *api.Build) {
 		p.move(r, api.RunFailed, fmt.Sprintf("build %s was not deployed", b.ID))
 	case held.Status == api.ProposalWaiting:
 		p.move(r, api.RunHeld, fmt.Sprintf("see: slipway proposals -a %s", b.App))
+	case held.Status == api.ProposalStale && p.outlives(r, held):
+		p.renew(r, held)
 	case held.Status == api.ProposalStale:
 		p.move(r, api.RunSuperseded, held.Cause)
 	default:
-		p.move(r, api.RunFailed, fmt.Sprintf("proposal %s is %s: %s", held.ID, held.Status, held.Cause))
+		p.do(state.MoveGitRun{App: r.App, Number: r.Number, Status: api.RunFailed,
+			Message:  fmt.Sprintf("proposal %s is %s: %.900s", held.ID, held.Status, held.Cause),
+			Rejected: held.Status == api.ProposalRejected && p.v.Format() >= state.FormatCompany})
 	}
+}
+
+// outlives reports whether a commit is still wanted although its proposal is stale: only variables or gates have
+// changed, and the app has the build that it had.
+func (p *pass) outlives(r *api.GitRun, held *state.Proposal) bool {
+	a, _ := p.v.App(r.App) // or the run would be unwanted
+	var runs api.BuildID
+	if release, ok := p.v.Release(p.v.TargetRelease(a)); ok {
+		runs = release.Build
+	}
+	return p.v.LastGitRun(r.App, 0) == r && held.Diff != nil && held.Diff.Builds[0] == runs &&
+		held.Ended.Sub(held.Created) <= state.ProposalLife
+}
+
+// renew gives a commit a new run, and so a new proposal. That would make others stale, so it waits for them.
+func (p *pass) renew(r *api.GitRun, held *state.Proposal) {
+	a, _ := p.v.App(r.App)
+	others := slices.ContainsFunc(p.v.Proposals(r.App), func(o *state.Proposal) bool {
+		return o.Status == api.ProposalWaiting && o.Change.Kind.Deploys()
+	})
+	if others || p.v.TargetRelease(a) != a.Release || p.Now.Sub(held.Ended) < renewAfter {
+		p.move(r, api.RunHeld, "it is proposed again when the other changes of the app have ended")
+		return
+	}
+	p.move(r, api.RunSuperseded, held.Cause+"; a new run proposes it again")
+	p.start(api.GitRun{Target: r.Target, Branch: r.Branch, Commit: r.Commit, Tag: r.Tag, Title: r.Title, Author: r.Author,
+		Forced: r.Forced})
 }

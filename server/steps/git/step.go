@@ -5,6 +5,7 @@ package git
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -27,24 +28,35 @@ type Seen struct {
 	Problem string
 	// Warning is why something about its pull requests is not known. That holds up no branch.
 	Warning string
-	Name    string
+	// Unchecked is why the checks of a commit are not known. That holds up only the apps that wait for checks.
+	Unchecked string
+	// StrayHook is where the host sends events although the rack is not there.
+	StrayHook string
+	Name      string
 	// Hook and NoHook are as in the connection.
 	Hook, NoHook string
-	// Heads has the branches that were asked for. One that does not exist has no commit.
+	// Heads has what the connections follow, by api.GitSettings.Follows. One that does not exist has no commit.
 	Heads map[string]Head
+	// History has a head and its first parents, if it asks to be skipped, or the run of another commit waits for checks.
+	History map[string][]Head
 	// Pulls has the open pull requests by the branch that they are for, if they were asked for.
 	Pulls map[string][]Pull
 	// Checks has the results of checks by commit and name: pending, success or failure.
 	Checks map[string]map[string]string
 }
 
-// Head is the newest commit of a branch.
-type Head struct{ Commit, Title, Author string }
+// Head is the newest commit of a branch, or that of a tag. Skip means that its message asks not to deploy it.
+type Head struct {
+	Commit, Title, Author, Tag string
+	Skip                       bool
+}
 
 // Pull is an open pull request. Approver is somebody with write access who has approved its commit; "" for nobody.
 type Pull struct {
 	api.PullRequest
 	Approver string
+	Draft    bool
+	Labels   []string
 }
 
 // Input is what Step cannot read from the state.
@@ -93,6 +105,8 @@ type pass struct {
 	v    *state.View
 	g    *state.GitConnection
 	runs []*api.GitRun
+	// started counts the runs in Commands.
+	started int
 }
 
 func (p *pass) do(cmd state.Command) { p.Commands = append(p.Commands, cmd) }
@@ -128,45 +142,76 @@ func (p *pass) note() {
 	if seen == nil {
 		return
 	}
-	was := state.NoteGit{App: g.App, Repository: g.Repository, Problem: g.Problem, Hook: g.Hook, NoHook: g.NoHook}
+	was := state.NoteGit{App: g.App, Repository: g.Repository, Problem: g.Problem, Hook: g.Hook, NoHook: g.NoHook,
+		Reason: g.Reason}
 	now := was
-	now.Problem = cmp.Or(seen.Problem, seen.Warning, p.Untold)
 	if seen.Problem == "" {
 		now.Repository, now.Hook, now.NoHook = seen.Name, seen.Hook, seen.NoHook
-		if head, asked := seen.Heads[g.Branch]; asked && head.Commit == "" {
-			now.Problem = fmt.Sprintf("%s has no branch %q", seen.Name, g.Branch)
-		}
 	}
+	now.Problem, now.Reason = p.problem()
+	now.Reason = p.v.Stated(now.Reason)
 	if now != was {
 		p.do(now)
 	}
 }
 
-// followBranch starts a run for a new head, and for one whose checks have passed at last.
+func (p *pass) problem() (string, api.Reason) {
+	g, seen := p.g, p.Seen
+	switch head, asked := seen.Heads[g.Follows()]; {
+	case asked && head.Commit == "" && g.Tag == "":
+		return fmt.Sprintf("%s has no branch %q", seen.Name, g.Branch), api.ReasonNoBranch
+	case g.Wait && seen.Unchecked != "":
+		return "read the checks: " + seen.Unchecked, api.ReasonNoChecks
+	case seen.StrayHook != "":
+		return "GitHub sends the events of the App, also private ones, to " + seen.StrayHook, api.ReasonStrayHook
+	}
+	return cmp.Or(seen.Problem, seen.Warning, p.Untold), ""
+}
+
+// followBranch starts a run for a new head, and for one whose checks have passed at last. If the head asks to be
+// skipped, the newest commit before it that does not gets a run too: the rack may never have seen that as the head.
 func (p *pass) followBranch() {
 	if p.Seen == nil {
 		return
 	}
-	g, head := p.g, p.Seen.Heads[p.g.Branch]
-	run := api.GitRun{Target: g.App, Branch: g.Branch, Commit: head.Commit, Title: head.Title, Author: head.Author,
-		Forced: g.Head == ""}
-	last := p.v.LastGitRun(g.App, 0)
+	g, last := p.g, p.v.LastGitRun(p.g.App, 0)
+	head := p.Seen.Heads[g.Follows()]
+	head.Skip = head.Skip && p.v.Format() >= state.FormatCompany
+	history := append([]Head{head}, p.Seen.History[head.Commit]...)
+	at := slices.IndexFunc(history, func(h Head) bool {
+		return !head.Skip || !h.Skip || last != nil && h.Commit == last.Commit
+	})
+	if at < 0 && g.Head == "" { // the app needs something to run
+		at, history[0].Skip, head.Skip = 0, false, false
+	}
+	known := at < 0 || last != nil && history[at].Commit == last.Commit
 	switch {
 	case head.Commit == "":
 	case head.Commit != g.Head:
-		p.start(run)
-	case last != nil && last.Commit == head.Commit && last.Status == api.RunBlocked:
+		if !head.Skip || at >= 0 && (!known || g.Head == "") {
+			p.start(p.runOf(history[at], false))
+		}
+		if head.Skip {
+			p.start(p.runOf(head, true))
+		}
+	case at >= 0 && known && last.Status == api.RunBlocked:
 		if status, _ := p.checks(last); status == api.RunQueued {
+			run := p.runOf(history[at], false)
 			run.Forced = last.Forced
 			p.start(run)
 		}
 	}
 }
 
+func (p *pass) runOf(h Head, skip bool) api.GitRun {
+	return api.GitRun{Target: p.g.App, Branch: p.g.Branch, Commit: h.Commit, Tag: h.Tag, Skip: skip, Title: h.Title,
+		Author: Actor(p.g.Host, h.Author), Forced: p.g.Head == ""}
+}
+
 func (p *pass) start(r api.GitRun) {
 	r.App, r.Status, r.Build = p.g.App, api.RunWaiting, p.IDs.Build()
-	r.Author = Actor(p.g.Host, r.Author)
-	p.do(state.StartGitRun{Run: r, After: new(p.g.Runs)})
+	p.do(state.StartGitRun{Run: r, After: new(p.g.Runs + p.started)})
+	p.started++
 }
 
 // Actor returns the name under which the rack records what an account at a host has caused.

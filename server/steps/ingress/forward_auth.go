@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -15,6 +16,10 @@ import (
 // verify gives a route its forward auth, and the addresses of the service that this names.
 func verify(v *state.View, s *api.Service, r *api.Route) {
 	r.HTTP = guarding(r.HTTP, newestHTTP(v, s))
+	if v.BehindLogin(s.Key.App) && !r.Bucket { // a bucket has keys, and its app has no cookie
+		guardPreview(v, r)
+		return
+	}
 	auth := forwardAuth(r.HTTP)
 	if auth == nil {
 		return
@@ -30,6 +35,24 @@ func verify(v *state.View, s *api.Service, r *api.Route) {
 			port := cmp.Or(at.Port(), strconv.Itoa(spec.Port.Number))
 			r.Verifier.Addrs = append(r.Verifier.Addrs, net.JoinHostPort(q.Observed.Addr, port))
 		}
+	}
+}
+
+// guardTimeout limits the answer of a server about a request for a preview.
+const guardTimeout = 10 * time.Second
+
+// guardPreview makes the servers the forward auth of a route. A pull request can open no path, and clients cannot set
+// the headers that its own forward auth would.
+func guardPreview(v *state.View, r *api.Route) {
+	settings := *cmp.Or(r.HTTP, &api.HTTP{})
+	settings.Open, settings.ForwardAuth = nil, &api.ForwardAuth{
+		URL:     "https://servers" + state.PreviewGuardPath + "?app=" + string(r.Key.App),
+		Headers: cmp.Or(settings.ForwardAuth, &api.ForwardAuth{}).Headers, Timeout: guardTimeout,
+	}
+	r.HTTP, r.Verifier = &settings, &api.Verifier{Key: api.ConsoleKey}
+	console, _ := v.ConsoleRoute()
+	for _, server := range console.Targets {
+		r.Verifier.Addrs = append(r.Verifier.Addrs, server.Addr)
 	}
 }
 

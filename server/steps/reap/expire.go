@@ -13,7 +13,16 @@ const noteBefore = time.Hour
 
 // Expire deletes the apps whose end has come, as a user would: they can be restored for a day. Before that, an event
 // says so. Locked apps stay until somebody unlocks them.
-func Expire(v *state.View, _ state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
+// Previews also go when their team needs the room.
+func Expire(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
+	for t := range v.Teams() {
+		if !ch.All && len(ch.Apps)+len(ch.Services) == 0 {
+			break
+		}
+		for _, a := range v.InTheWay(t) {
+			cmds = append(cmds, state.DeleteApp{App: a.Name})
+		}
+	}
 	for a := range v.Apps() {
 		switch {
 		case a.Expires.IsZero() || a.Deleting || a.Locked:

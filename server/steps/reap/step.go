@@ -18,7 +18,7 @@ const (
 	EndedPerSlot      = 3         // of releases that are wanted: the scheduler's back-off reads them
 	DeploymentsPerApp = 20
 	ReleasesPerApp    = 100
-	ReleasesMin       = 3 // stay at any age
+	ReleasesMin       = api.ReleasesMin // stay at any age
 	RequestAge        = time.Hour
 	requestBatch      = 1000
 	// releaseBatch is how many releases an app gets before the step looks for old ones again. A look after each one, and
@@ -226,8 +226,8 @@ func deployments(v *state.View, app api.AppName, r *state.Reap) {
 // makes many releases in a day (slipway start), so these are counted apart: the app returns to one of the others.
 func releases(v *state.View, app api.AppName, in steps.Input, r *state.Reap) {
 	old := func(nth int, created time.Time) bool {
-		return nth > cmp.Or(in.Releases.Count, ReleasesPerApp) ||
-			nth > ReleasesMin && in.Releases.Age > 0 && in.Now.Sub(created) > in.Releases.Age
+		keep := in.Releases.Or(v.Settings())
+		return nth > cmp.Or(keep.Count, ReleasesPerApp) || nth > ReleasesMin && keep.Age > 0 && in.Now.Sub(created) > keep.Age
 	}
 	a, _ := v.App(app)
 	kinds := map[bool]int{}

@@ -1,0 +1,95 @@
+package githosts
+
+import (
+	"context"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+
+	"slipway/api"
+)
+
+// modulesMax limits the submodules of a commit, with those inside them.
+const modulesMax = 50
+
+// fetchModule writes the files of a submodule of a commit. Whoever can push chooses its address. So it must be at the
+// same host, and gets the token only if the app could be connected to it.
+func (t *tree) fetchModule(ctx context.Context, g *git, above remote, commit string, b blob) (err error) {
+	if t.modules++; t.modules > modulesMax {
+		return api.Errorf(api.CodeInvalid, "the commit has more than %d submodules, the limit", modulesMax)
+	}
+	name, err := above.moduleName(g.moduleURL(ctx, commit, b.path))
+	if err != nil {
+		return err
+	}
+	from := remote{Repository: above.host.Repository(0, name)}
+	if t.Private != nil && t.Private(name) {
+		if from.token, err = from.Repository.token(ctx); err != nil && !Missing(err) { // an App may not be installed there
+			return err
+		}
+	}
+	work, err := os.MkdirTemp(t.Work, "module")
+	if err != nil {
+		return err
+	}
+	own, err := from.openGit(ctx, Fetch{Commit: b.id, Work: work})
+	if err != nil {
+		return err
+	}
+	if err := own.fetch(ctx, from.url(), b.id); err != nil {
+		return from.unfetched(ctx, b.id, err)
+	}
+	return t.write(ctx, own, &from, b.id, "", b.name)
+}
+
+// unfetched says why a commit was not fetched. If the host answers otherwise, another attempt would not help.
+func (r remote) unfetched(ctx context.Context, commit string, err error) error {
+	if _, away := r.host.Login(ctx); away != nil || api.CodeOf(err) == api.CodeInvalid {
+		return err
+	}
+	if r.token == "" {
+		return api.Errorf(api.CodeInvalid, "%s is not public, or lacks commit %.10s; an admin can let the app read it, "+
+			"except in forks: slipway git hosts allow %s %[1]s=APP, or %[1]s=team:TEAM", r.Name, commit, r.host.Name)
+	}
+	return api.Errorf(api.CodeInvalid, "%s lacks commit %.10s, or %s may not read it: %w", r.Name, commit, r.host.Account,
+		err)
+}
+
+// moduleURL returns the address that .gitmodules has for a path; "" for none.
+func (g *git) moduleURL(ctx context.Context, commit, at string) string {
+	out, _ := g.run(ctx, "config", "--no-includes", "--blob", commit+":.gitmodules", "--null", "--list") // it may lack one
+	values, section := map[string]string{}, ""
+	for entry := range strings.SplitSeq(out, "\x00") {
+		key, value, _ := strings.Cut(entry, "\n")
+		values[key] = value
+		if name, ok := strings.CutSuffix(key, ".path"); ok && path.Clean(value) == at {
+			section = name
+		}
+	}
+	return values[section+".url"]
+}
+
+// moduleName returns the repository that the address of a submodule means: one beside this, or one at the same host,
+// also by SSH.
+func (r Repository) moduleName(address string) (string, error) {
+	if address == "" {
+		return "", api.Errorf(api.CodeInvalid, ".gitmodules has no address for it; add one, or name it in .dockerignore")
+	}
+	own, _ := url.Parse(r.host.URL) // New has checked it
+	name := ""
+	if host, rest, scp := strings.Cut(address, ":"); scp && !strings.HasPrefix(rest, "//") {
+		address = "ssh://" + host + "/" + rest
+	}
+	switch at, err := url.Parse(address); {
+	case strings.HasPrefix(address, "../") || strings.HasPrefix(address, "./"):
+		name = path.Join(r.Name, address)
+	case err == nil && strings.EqualFold(at.Hostname(), own.Hostname()):
+		name = strings.TrimPrefix(at.Path, own.Path+"/")
+	}
+	if name = strings.TrimSuffix(strings.Trim(name, "/"), ".git"); CheckName(name) != nil {
+		return "", api.Errorf(api.CodeInvalid, "the rack fetches submodules only from %s; mirror it there, or name it in "+
+			".dockerignore", r.host.URL)
+	}
+	return name, nil
+}

@@ -1,0 +1,151 @@
+package httpapi
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"slipway/api/pb"
+	"slipway/server/calls"
+)
+
+type (
+	operation struct {
+		ID          string             `json:"operationId"`
+		Description string             `json:"description"`
+		Role        string             `json:"x-role,omitempty"`
+		Security    []struct{}         `json:"security,omitzero"`
+		Parameters  []parameter        `json:"parameters"`
+		Body        content            `json:"requestBody"`
+		Responses   map[string]content `json:"responses"`
+	}
+	parameter struct {
+		Ref    string  `json:"$ref,omitempty"`
+		Name   string  `json:"name,omitempty"`
+		In     string  `json:"in,omitempty"`
+		Schema *schema `json:"schema,omitempty"`
+	}
+	content struct {
+		Ref         string           `json:"$ref,omitempty"`
+		Description string           `json:"description,omitempty"`
+		Types       map[string]media `json:"content,omitempty"`
+	}
+	media struct {
+		Schema *schema `json:"schema"`
+	}
+)
+
+func contentOf(description, kind string, s *schema) content {
+	return content{Description: description, Types: map[string]media{kind: {s}}}
+}
+
+func (all *schemas) operation(c *calls.Call) operation {
+	text := strings.TrimPrefix(all.of("slipway/server/control", c.Name+"()"), c.Name+" ")
+	if text == "" {
+		all.t.Fatalf("the handler of %s has no comment", c.Name)
+	}
+	o := operation{
+		ID: c.Name, Description: strings.ToUpper(text[:1]) + text[1:], Role: c.Right.Role(),
+		Parameters: []parameter{{Ref: "#/components/parameters/Reason"}},
+		Responses:  map[string]content{"200": all.answer(c), "default": {Ref: "#/components/responses/Failure"}},
+	}
+	if c.Right == calls.Anyone {
+		o.Security = []struct{}{}
+	}
+	request := c.Method().Input()
+	if request.Fields().ByName(requestID) != nil {
+		o.Parameters = append(o.Parameters, parameter{Ref: "#/components/parameters/Key"})
+	}
+	if c.Request == reflect.TypeFor[pb.Frame]() {
+		request = (&pb.Open{}).ProtoReflect().Descriptor()
+	}
+	if !isUpload(c.Method()) {
+		o.Body = contentOf("", "application/json", all.ofMessage(request, requested))
+		return o
+	}
+	o.Body = contentOf("The file.", fileType, &schema{})
+	for _, f := range fieldsOf(request) {
+		o.Parameters = append(o.Parameters, parameter{Name: string(f.Name()), In: "query", Schema: all.ofField(f, requested)})
+	}
+	return o
+}
+
+func (all *schemas) answer(c *calls.Call) content {
+	var s *schema
+	switch {
+	case isDownload(c):
+		return contentOf("The file. After a failure, the connection breaks off.", fileType, &schema{})
+	case c.Answer == reflect.TypeFor[pb.Documents]():
+		s = listOf(all.ofType(c.Document, answered))
+	case c.Answer == reflect.TypeFor[pb.Empty]():
+		s = &schema{Type: "object"}
+	case c.Document != nil:
+		s = all.ofElement(c.Document, answered)
+	default:
+		s = all.ofMessage(c.Method().Output(), answered)
+	}
+	if !c.Method().IsStreamingServer() {
+		return contentOf("The answer.", "application/json", s)
+	}
+	return contentOf("One JSON value on each line. After a failure, the last one is an error.", linesType, &schema{
+		OneOf: []*schema{
+			{Type: "object", Properties: map[string]*schema{"result": s}, Required: []string{"result"}},
+			all.ofType(reflect.TypeFor[Failed](), answered),
+		},
+	})
+}
+
+const frame = `{
+"openapi": "3.1.0",
+"info": {"title": "Slipway", "version": "1", "description": "The control API of a rack. x-role is the lowest role that may make a call. Later releases add calls, fields and values."},
+"servers": [{"url": "/"}],
+"security": [{"token": []}],
+"paths": {
+%s
+},
+"components": {
+"securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
+"parameters": {
+"Key": {"name": "Idempotency-Key", "in": "header", "description": "The same request with the same key takes effect once.", "schema": {"type": "string", "maxLength": 255}},
+"Reason": {"name": "Slipway-Reason", "in": "header", "description": "Why you do this, for the audit log.", "schema": {"type": "string"}}
+},
+"responses": {
+"Failure": {"description": "The call has failed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Failed"}}}}
+},
+"schemas": {
+%s
+}
+}
+}
+`
+
+// lines writes the members of an object, each on a line.
+func lines[T any](members map[string]T) string {
+	var all []string
+	for _, key := range slices.Sorted(maps.Keys(members)) {
+		all = append(all, fmt.Sprintf("%q: %s", key, pb.Marshal(members[key])))
+	}
+	return strings.Join(all, ",\n")
+}
+
+// TestDescription holds openapi.json against the table of calls. UPDATE=1 rewrites it.
+func TestDescription(t *testing.T) {
+	all := &schemas{newComments(t), map[string]*schema{}, map[string]string{}}
+	paths := map[string]map[string]operation{}
+	for _, c := range calls.All() {
+		paths[Path+c.Name] = map[string]operation{"post": all.operation(c)}
+	}
+	want := fmt.Appendf(nil, frame, lines(paths), lines(all.named))
+	if os.Getenv("UPDATE") != "" {
+		if err := os.WriteFile("openapi.json", want, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if !bytes.Equal(description, want) {
+		t.Error("openapi.json is out of date; run: make reference")
+	}
+}

@@ -1,0 +1,39 @@
+package troubles
+
+import (
+	"time"
+
+	"slipway/api"
+)
+
+// loginGrace is how long the login provider may be away before that is a trouble.
+const loginGrace = 5 * time.Minute
+
+// LoginOutage is why the login provider logs nobody in, or renews no login; the zero value if it does.
+type LoginOutage struct {
+	Since   time.Time
+	Problem string
+	// Refused means that it does not accept the ID or the secret of the rack.
+	Refused bool
+}
+
+// logins finds a login provider that does not work. Those who are logged in have up to twelve hours left then.
+func (s *search) logins() {
+	p, ok := s.v.LoginProvider()
+	if !ok || s.Login.Since.IsZero() || !s.Login.Refused && s.Now.Sub(s.Login.Since) < loginGrace {
+		return
+	}
+	t := api.Trouble{
+		Kind: api.TroubleLogin, Object: "provider", State: "away", Since: s.Login.Since,
+		Summary: "the login provider renews no logins", Evidence: []string{p.Issuer + ": " + s.Login.Problem},
+		Advice: "Logins end twelve hours after its last answer. Static tokens keep working.",
+		Next:   []string{command("", "logins")},
+	}
+	if s.Login.Refused {
+		t.State, t.Summary = "refused", "the login provider refuses the rack, so nobody can log in"
+		t.Next = append(t.Next, command("", "logins", "provider", "set", "--help"))
+		t.Advice = "The secret of the client may have expired. With a static token, set the provider again with a new " +
+			"secret and all its flags. " + t.Advice
+	}
+	s.add(t)
+}
