@@ -48,7 +48,7 @@ func mishaps() []story {
 		{"habits", 1, nil, []mishap{
 			{api.TroubleOperation, (*watched).heldRestore}, {api.TroubleConnections, (*watched).fullCache},
 			{api.TroubleFiles, (*watched).strayDatabase}, {api.TroublePort, (*watched).wrongPort},
-			{api.TroubleVariable, (*watched).gatedVariable},
+			{api.TroubleVariable, (*watched).gatedVariable}, {api.TroubleLogin, (*watched).expiredSecret},
 		}},
 	}
 }

@@ -16,7 +16,7 @@ import (
 // clone is a working copy of a new repository of ann.
 type clone struct {
 	*forge
-	name, dir string
+	owner, name, dir string
 }
 
 const pageManifest = `environment: [SECRET=none]
@@ -31,7 +31,7 @@ services:
 `
 
 func (f *forge) newRepository(name string) clone {
-	c := clone{f, name, f.T.TempDir()}
+	c := clone{f, "ann", name, f.T.TempDir()}
 	f.gitea.Call("ann", "POST /user/repos", fmt.Sprintf(`{"name": %q, "private": true, "default_branch": "main"}`, name), nil)
 	c.call("ann", "PUT /collaborators/bot", `{"permission": "admin"}`, nil)
 	c.git("init", "-q", "-b", "main")
@@ -40,10 +40,12 @@ func (f *forge) newRepository(name string) clone {
 	return c
 }
 
+func (c clone) url() string { return c.gitea.URL + "/" + c.owner + "/" + c.name + ".git" }
+
 func (c clone) call(user, call, body string, into any) {
 	c.T.Helper()
 	method, path, _ := strings.Cut(call, " ")
-	c.gitea.Call(user, method+" /repos/ann/"+c.name+path, body, into)
+	c.gitea.Call(user, method+" /repos/"+c.owner+"/"+c.name+path, body, into)
 }
 
 func (c clone) git(args ...string) string {
@@ -59,6 +61,7 @@ func (c clone) git(args ...string) string {
 }
 
 func (c clone) write(name, text string) {
+	must(c.T, os.MkdirAll(filepath.Dir(filepath.Join(c.dir, name)), 0o755))
 	must(c.T, os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o644))
 }
 
@@ -71,7 +74,7 @@ func (c clone) commit(page string) string {
 }
 
 func (c clone) push(branch string) {
-	c.git("push", "-qf", c.gitea.URL+"/ann/"+c.name+".git", "HEAD:refs/heads/"+branch)
+	c.git("push", "-qf", c.url(), "HEAD:refs/heads/"+branch)
 }
 
 // begin pushes the first commit, and waits until Gitea has taken it in. Until then, it answers 500 for the branch.
@@ -118,6 +121,6 @@ func (c clone) merge(pull int) (commit string) {
 		return "", p.Mergeable
 	})
 	c.call("ann", fmt.Sprintf("POST /pulls/%d/merge", pull), `{"Do": "merge"}`, nil)
-	c.git("pull", "-q", "--ff-only", c.gitea.URL+"/ann/"+c.name+".git", "main")
+	c.git("pull", "-q", "--ff-only", c.url(), "main")
 	return c.git("rev-parse", "HEAD")
 }
