@@ -10,12 +10,8 @@ import (
 
 // expiredSecret lets somebody log in at a provider that does not know the secret of the rack.
 func (r *watched) expiredSecret() func() {
-	var l net.Listener
-	r.must(r.Servers()[0].Host.Within(func() (err error) { // only there may a provider lack TLS
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-		return err
-	}))
-	issuer := "http://" + l.Addr().String()
+	const addr = "127.0.0.1:9110" // on each server: only there may a provider lack TLS
+	const issuer = "http://" + addr
 	provider := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, asked *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if asked.URL.Path == "/token" {
@@ -26,7 +22,15 @@ func (r *watched) expiredSecret() func() {
 		fmt.Fprintf(w, `{"issuer": %q, "authorization_endpoint": "%[1]s/in", "token_endpoint": "%[1]s/token",
 			"jwks_uri": "%[1]s/keys"}`, issuer)
 	})}
-	go provider.Serve(l) // until its Close
+	for _, server := range r.Servers() {
+		r.must(server.Host.Within(func() error {
+			l, err := net.Listen("tcp", addr)
+			if err == nil {
+				go provider.Serve(l) // until its Close
+			}
+			return err
+		}))
+	}
 	r.T.Cleanup(func() { provider.Close() })
 	set := func(secret string) { r.In(secret).Must("logins", "provider", "set", issuer, "--client-id", "slipway") }
 	set("expired")

@@ -31,7 +31,7 @@ func (s *search) logins() {
 	}
 	if s.Login.Refused {
 		t.State, t.Summary = "refused", "the login provider refuses the rack, so nobody can log in"
-		t.Next = append(t.Next, command("", "logins", "provider", "set", "--help"))
+		t.Next = append(t.Next, command("", "logins", "provider"))
 		t.Advice = "The secret of the client may have expired. With a static token, set the provider again with a new " +
 			"secret and all its flags. " + t.Advice
 	}

@@ -1,11 +1,13 @@
 package logins
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"sync"
 	"time"
 
+	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 )
 
@@ -59,3 +61,17 @@ func (s *Issuers) Outage() Outage {
 
 // ForgetOutage is for a provider whose settings have changed.
 func (s *Issuers) ForgetOutage() { s.outage.note(s.now(), nil) }
+
+// checkSecret finds out whether the provider accepts the rack, with a refresh token that is none. A provider checks the
+// client first. A new leader asks this, because only the one before it has seen the refusals.
+func (s *Issuers) checkSecret(ctx context.Context, c Client) {
+	s.ForgetOutage()
+	i, err := s.find(ctx, c.Issuer)
+	if err != nil { // the next renewal tells
+		return
+	}
+	_, err = c.config(i).TokenSource(oidc.ClientContext(ctx, s.client), &oauth2.Token{RefreshToken: "none"}).Token()
+	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refusal.ErrorCode == "invalid_client" {
+		s.outage.note(s.now(), err)
+	}
+}

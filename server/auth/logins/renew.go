@@ -41,6 +41,11 @@ type Renewer struct {
 
 // Run renews until ctx ends.
 func (r Renewer) Run(ctx context.Context) error {
+	if p, ok := r.Store.View().LoginProvider(); ok {
+		if secret, err := r.Secrets.LoginProvider(p); err == nil { // or else Once tells
+			r.Issuers.checkSecret(ctx, Client{p.LoginProvider, secret})
+		}
+	}
 	for range term.Ticks(ctx, lookEvery) {
 		if err := r.Once(ctx); err != nil && ctx.Err() == nil {
 			r.Log.Warn("logins not renewed", "err", err)
