@@ -30,7 +30,7 @@ const (
 	offsetAdvised, offsetMax      = 2 * time.Second, 5 * time.Second
 	tripAdvised, tripMax          = 20 * time.Millisecond, 250 * time.Millisecond
 	tripNodeAdvised               = 150 * time.Millisecond
-	overlayHead, mtuMin, mtuUsual = 50, 1330, 1500 // header of VXLAN; minimum of IPv6 plus that; Ethernet
+	overlayHead, mtuMin, mtuUsual = 50, 656, 1500 // header of VXLAN; minimum of IPv4 plus that of WireGuard; Ethernet
 	containerdMin, runcMin        = "1.6", "1.1"
 	runcAdvised, nftMin           = "1.2.8", "0.9.3"
 	persistForwarding             = "echo net.ipv4.ip_forward=1 >/etc/sysctl.d/60-slipway.conf && sysctl -p /etc/sysctl.d/60-slipway.conf"
@@ -238,7 +238,7 @@ func (out *findings) version(f *facts, program, found, version, low, advised str
 	case low != "" && older(version, low):
 		out.fail("program", program, f.install(program), "%s: older than %s", found, low)
 	case advised != "" && older(version, advised):
-		out.warn("program", program, f.install(program),
+		out.warn("program", program, "",
 			"%s: container escapes were fixed in %s (CVE-2025-31133, -52565, -52881); check whether your distribution has the fixes", found, advised)
 	default:
 		out.ok("program", program, "%s", found)

@@ -154,10 +154,10 @@ func (out *findings) links(f *facts) {
 		out.warn("mtu", "", "ip route show default", "no default route: the machine cannot reach other registries")
 	case f.link.mtu < mtuMin:
 		out.fail("mtu", f.link.name, fmt.Sprintf("ip link set dev %s mtu %d", f.link.name, mtuUsual),
-			"%d; below %d processes could not be sent the smallest packets of IPv6", f.link.mtu, mtuMin)
+			"%d; below %d processes could not be sent the smallest packets of IPv4", f.link.mtu, mtuMin)
 	case f.link.mtu < mtuUsual:
 		out.warn("mtu", f.link.name, fmt.Sprintf("ip link set dev %s mtu %d (if all of its network has it)", f.link.name,
-			mtuUsual), "%d: processes get %d", f.link.mtu, f.link.mtu-overlayHead)
+			mtuUsual), "%d: processes get %d, if this link leads to the other nodes", f.link.mtu, f.link.mtu-overlayHead)
 	default:
 		out.ok("mtu", f.link.name, "%d: processes get %d between nodes", f.link.mtu, f.link.mtu-overlayHead)
 	}
@@ -240,6 +240,9 @@ func (out *findings) peer(o *checkOptions, p peerFact) {
 	if o.role.hasNode() && p.link.name != "" && p.link.mtu < mtuMin {
 		out.fail("mtu", p.addr, fmt.Sprintf("ip link set dev %s mtu %d", p.link.name, mtuUsual),
 			"%d on %s, the way there; %d is the least", p.link.mtu, p.link.name, mtuMin)
+	} else if o.role.hasNode() && p.link.name != "" && p.link.mtu < mtuUsual {
+		out.warn("mtu", p.addr, "", "%d on %s, the way there: processes get %d", p.link.mtu, p.link.name,
+			p.link.mtu-overlayHead)
 	}
 }
 

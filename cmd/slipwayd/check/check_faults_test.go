@@ -57,7 +57,7 @@ func hostFaults() []fault {
 			program("nft", programFact{})(f)
 		}, "program", "nft", statusFailed, "not installed", "install nftables with"},
 		{"old runc", roleAgent, program("runc", programFact{path: "/usr/sbin/runc", version: "1.0.3"}), "program", "runc", statusFailed, "older than 1.1", "runc"},
-		{"runc with holes", roleAgent, program("runc", programFact{path: "/usr/sbin/runc", version: "1.1.5"}), "program", "runc", statusWarning, "CVE-2025-31133", "runc"},
+		{"runc with holes", roleAgent, program("runc", programFact{path: "/usr/sbin/runc", version: "1.1.5"}), "program", "runc", statusWarning, "CVE-2025-31133", ""},
 		{"old daemon", roleAgent, func(f *facts) { f.daemon = "1.4.13" }, "program", "containerd", statusFailed, "older than 1.6", "containerd"},
 		{"no containerd", roleDev, func(f *facts) {
 			f.daemon = ""
@@ -95,12 +95,13 @@ func networkFaults() []fault {
 	mtuOf := func(mtu int) func(*facts) { return func(f *facts) { f.link.mtu = mtu } }
 	return []fault{
 		{"small packets", roleAgent, mtuOf(1400), "mtu", "eth0", statusWarning, "processes get 1350", "mtu 1500"},
-		{"smaller packets", roleAgent, mtuOf(1300), "mtu", "eth0", statusFailed, "1300", "ip link set dev eth0 mtu"},
+		{"smaller packets", roleAgent, mtuOf(600), "mtu", "eth0", statusFailed, "600", "ip link set dev eth0 mtu"},
 		{"addresses of somebody else", roleServer, func(f *facts) {
 			f.overlaps = []routeFact{{to: netip.MustParsePrefix("10.200.0.0/24"), link: "eth1"}}
 		}, "network", "10.192.0.0/10", statusFailed, "10.200.0.0/24 on eth1", "--network"},
 		{"no route", roleAgent, func(f *facts) { f.link = linkFacts{} }, "mtu", "", statusWarning, "no default route", "ip route"},
-		{"small packets to a peer", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"wg0", 1280} }, "mtu", "10.0.0.12:7420", statusFailed, "1280 on wg0", "dev wg0"},
+		{"small packets to a peer", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"wg0", 600} }, "mtu", "10.0.0.12:7420", statusFailed, "600 on wg0", "dev wg0"},
+		{"Tailscale", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"tailscale0", 1280} }, "mtu", "10.0.0.12:7420", statusWarning, "processes get 1230", ""},
 		{"not forwarding", roleAgent, func(f *facts) { f.forwarding = false }, "forwarding", "", statusWarning, "off", "net.ipv4.ip_forward=1"},
 		{"docker", roleAgent, forwardDrops(chainFact{family: "ip", table: "filter", name: "FORWARD"}), "firewall", "ip filter FORWARD", statusFailed, "drops the traffic", "iptables -P FORWARD ACCEPT"},
 		{"legacy", roleDev, forwardDrops(chainFact{family: "ip", table: "filter", name: "FORWARD", legacy: true}), "firewall", "ip filter FORWARD", statusFailed, "drops", "iptables-legacy -P FORWARD ACCEPT"},

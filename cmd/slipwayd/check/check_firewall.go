@@ -47,9 +47,9 @@ func (out *findings) firewall(o *checkOptions, f *facts) {
 
 func (c *chainFact) firewalld() bool { return c.table == "firewalld" }
 
-// drops reports whether a chain drops what none of its rules accepts. Those of firewalld do that in their last rule.
+// drops reports whether a chain drops what none of its rules accepts: by its policy, or by its last rule.
 func (c *chainFact) drops() bool {
-	return (c.policy == "drop" || c.firewalld()) && (c.family == "ip" || c.family == "inet")
+	return (c.policy == "drop" || c.refuses || c.firewalld()) && (c.family == "ip" || c.family == "inet")
 }
 
 // iptables reports whether the chain is one of iptables that no other program is known to manage.
@@ -58,6 +58,9 @@ func (c *chainFact) iptables() bool {
 }
 
 func (c *chainFact) cause() string {
+	if c.refuses {
+		return "; its last rule refuses all"
+	}
 	if c.iptables() {
 		return "; Docker sets this when it turns on forwarding"
 	}
@@ -75,6 +78,14 @@ func (c *chainFact) fix(o *checkOptions) string {
 		return allowUFW
 	case c.firewalld():
 		return fmt.Sprintf(allowFirewalld, o.network)
+	case c.refuses && c.hook == "forward" && c.legacy:
+		return fmt.Sprintf("%[1]s -I FORWARD -i slw+ -j ACCEPT && %[1]s -I FORWARD -o slw+ -j ACCEPT", iptables)
+	case c.refuses && !c.legacy:
+		insert := fmt.Sprintf("insert rule %s %s %s", c.family, c.table, c.name)
+		if c.hook == "forward" {
+			return fmt.Sprintf(`nft '%[1]s iifname "slw*" accept; %[1]s oifname "slw*" accept'`, insert)
+		}
+		return fmt.Sprintf(`nft '%s iifname "slw*" accept'`, insert)
 	case c.iptables() && c.hook == "forward": // Docker leaves the policy alone if forwarding is on when it starts
 		return iptables + " -P FORWARD ACCEPT && " + persistForwarding
 	case c.iptables():
@@ -90,6 +101,7 @@ var (
 	chainBegins = regexp.MustCompile(`^(?:\tchain|-A) (\S+)`)
 	jumps       = regexp.MustCompile(`(?:jump|goto|-j|-g) (\S+)`)
 	accepts     = regexp.MustCompile(`(?i)\baccept\b|_trusted$`)
+	refusesAll  = regexp.MustCompile(`^(counter packets \d+ bytes \d+ )?(drop|reject|xt target "?REJECT)|^-A \S+ -j (DROP|REJECT)`)
 	fromBridge  = regexp.MustCompile(`iifname "slw\*"|-i slw\+`)
 	toBridge    = regexp.MustCompile(`oifname "slw\*"|-o slw\+|ip saddr \S+ goto \S+_trusted`)
 )
@@ -106,6 +118,10 @@ func (c *chainFact) readRules(table string) {
 	}
 	for next := []string{c.name}; len(next) > 0; next = next[1:] {
 		for _, rule := range rules[next[0]] {
+			if refusesAll.MatchString(rule) { // no packet reaches the rules after it
+				c.refuses = c.refuses || next[0] == c.name
+				break
+			}
 			if m := jumps.FindStringSubmatch(rule); m != nil {
 				next = append(next, m[1])
 			}

@@ -1,6 +1,9 @@
 package check
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 func TestRulesForTheBridgeAreFound(t *testing.T) {
 	const nft = `table ip filter {
@@ -26,6 +29,22 @@ func TestRulesForTheBridgeAreFound(t *testing.T) {
 		c := chainFact{name: x.chain}
 		if c.readRules(x.table); c.fromBridge != x.from || c.toBridge != x.to {
 			t.Errorf("%+v, in:\n%s", c, x.table)
+		}
+	}
+}
+
+func TestALastRuleThatRefusesAll(t *testing.T) {
+	const late = "\tchain FORWARD {\n\t\t%s\n\t\tiifname \"slw*\" accept\n\t}"
+	for rules, refuses := range map[string]bool{
+		fmt.Sprintf(late, "reject with icmp type host-prohibited"):               true,
+		fmt.Sprintf(late, "counter packets 3 bytes 9 drop"):                      true,
+		fmt.Sprintf(late, "tcp dport 25 reject"):                                 false,
+		"-A FORWARD -j REJECT --reject-with icmp-host-prohibited\n":              true,
+		"-A FORWARD -p tcp --dport 25 -j REJECT\n-A FORWARD -i slw+ -j ACCEPT\n": false,
+	} {
+		c := chainFact{family: "ip", name: "FORWARD", policy: "accept"}
+		if c.readRules(rules); c.drops() != refuses || c.fromBridge == refuses {
+			t.Errorf("%+v, in:\n%s", c, rules)
 		}
 	}
 }

@@ -252,7 +252,7 @@ func chains(ctx context.Context) (out []chainFact, problem string) {
 		return out, err.Error()
 	}
 	for i, c := range found {
-		if c.drops() {
+		if !strings.HasPrefix(c.table, "slipway") {
 			table, _ := exec.CommandContext(ctx, "nft", "list", "table", c.family, c.table).Output() // or else it has none
 			found[i].readRules(string(table))
 		}
