@@ -7,6 +7,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net"
+	"slices"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -25,6 +27,9 @@ type Context struct {
 	Addr string `json:"addr"`
 	// Others are addresses of other servers, for when that one does not respond.
 	Others []string `json:"others,omitempty"`
+	// Servers are the servers that the rack has named at the time Learned.
+	Servers []string  `json:"servers,omitempty"`
+	Learned time.Time `json:"learned,omitzero"`
 	// CA is the PEM of the rack CA; if empty, the system's CAs are trusted.
 	CA string `json:"ca,omitempty"`
 	// Token is the secret of an access token.
@@ -33,6 +38,16 @@ type Context struct {
 	Person string `json:"person,omitempty"`
 	// Dial opens connections to servers; nil dials TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error) `json:"-"`
+}
+
+// addrs returns each address once, in the order in which they are tried.
+func (c Context) addrs() (all []string) {
+	for _, addr := range slices.Concat([]string{c.Addr}, c.Others, c.Servers) {
+		if !slices.Contains(all, addr) {
+			all = append(all, addr)
+		}
+	}
+	return all
 }
 
 // Client is a connection to a rack.
@@ -71,7 +86,7 @@ func Dial(_ context.Context, c Context) (*Client, error) {
 	if c.Dial != nil {
 		options = append(options, grpc.WithContextDialer(c.Dial))
 	}
-	conns, err := NewConn(append([]string{c.Addr}, c.Others...), options...)
+	conns, err := NewConn(c.addrs(), options...)
 	if err != nil {
 		return nil, err
 	}

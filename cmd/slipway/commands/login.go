@@ -82,7 +82,8 @@ func (s CLI) login(ctx context.Context, name string, target client.Context, brow
 			return "", err
 		}
 		if info, err = s.Rack.Rack(ctx); err == nil {
-			target.Others, err = otherServers(ctx, s.Rack, target.Addr)
+			target.Others, err = shell.OtherServers(ctx, s.Rack, target.Addr)
+			target.Learned = s.Now().UTC().Truncate(time.Second)
 		}
 		if who, failed := s.Rack.Caller(ctx); err == nil && failed == nil && who.Person != nil {
 			target.Person = who.Name
@@ -130,18 +131,4 @@ func tokenIn(input string) (string, error) {
 			"and an admin creates it with: slipway tokens create NAME --role ROLE")
 	}
 	return text, nil
-}
-
-// otherServers returns the addresses to use when the server at addr does not respond.
-func otherServers(ctx context.Context, rack *client.Client, addr string) (others []string, err error) {
-	servers, err := rack.Servers(ctx)
-	for _, one := range servers {
-		if one.Addr != addr {
-			others = append(others, one.Addr)
-		}
-	}
-	if len(servers) < 2 { // addr may be another name of the only server
-		others = nil
-	}
-	return others, err
 }

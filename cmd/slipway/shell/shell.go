@@ -44,6 +44,8 @@ type Shell struct {
 	// name is the name of the rack in the configuration file, or "" if it is not in there. ca is the certificate
 	// CA that was saved with it.
 	name, ca string
+	// stale means that its servers should be learned again.
+	stale bool
 	// endJob stops renewing the login of a CI job; nil outside of one.
 	endJob func()
 }
@@ -61,7 +63,7 @@ func New(in io.Reader, out, err io.Writer, env []string) *Shell {
 	return s
 }
 
-// Close closes the connection to the rack, and saves its CA if that has changed.
+// Close closes the connection to the rack, and saves its CA if that has changed, and its servers once a day.
 func (s *Shell) Close() {
 	if s.endJob != nil {
 		s.endJob()
@@ -69,6 +71,9 @@ func (s *Shell) Close() {
 	}
 	if s.Rack == nil {
 		return
+	}
+	if s.stale {
+		s.LearnServers(context.Background())
 	}
 	_ = s.Rack.Close() // all results have been printed
 	if err := s.saveAuthority(); err != nil {
@@ -114,7 +119,7 @@ func (s *Shell) Connect(ctx context.Context) (*client.Client, error) {
 			return nil, err
 		}
 	}
-	s.name, s.ca = name, target.CA
+	s.name, s.ca, s.stale = name, target.CA, s.Now().Sub(target.Learned) > learnEvery
 	s.Rack, err = client.Dial(ctx, target)
 	return s.Rack, err
 }

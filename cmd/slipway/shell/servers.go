@@ -1,0 +1,49 @@
+package shell
+
+import (
+	"context"
+	"time"
+
+	"slipway/api/client"
+)
+
+const (
+	// learnEvery is how long a saved login goes without asking for the servers of its rack, and learnMax how long that
+	// may delay the end of a command.
+	learnEvery = 24 * time.Hour
+	learnMax   = time.Second
+)
+
+// OtherServers returns the addresses to use when the server at addr does not respond.
+func OtherServers(ctx context.Context, rack *client.Client, addr string) (others []string, err error) {
+	servers, err := rack.Servers(ctx)
+	for _, one := range servers {
+		if one.Addr != addr {
+			others = append(others, one.Addr)
+		}
+	}
+	if len(servers) < 2 { // addr may be another name of the only server
+		others = nil
+	}
+	return others, err
+}
+
+// LearnServers saves the present servers of the rack with its login. The addresses that this had at first stay: they
+// may lead to a server through a tunnel. If it fails, the login stays as it is.
+func (s *Shell) LearnServers(ctx context.Context) {
+	if s.name == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, learnMax)
+	defer cancel()
+	servers, err := OtherServers(ctx, s.Rack, "")
+	conf, unread := s.LoadConfig()
+	target, saved := conf.Racks[s.name]
+	if err != nil || unread != nil || !saved {
+		return
+	}
+	target.Servers, s.stale = servers, false
+	target.Learned = s.Now().UTC().Truncate(time.Second)
+	conf.Racks[s.name] = target
+	_ = s.SaveConfig(conf) // the next command tries again
+}
