@@ -31,10 +31,7 @@ func (s CLI) rackInstallCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return s.Print(done, func() error {
-					return s.Println(fmt.Sprintf("\nRack %s is ready, and is the current one. Create these DNS records:\n%s\n"+
-						"Then type this in the directory of an app: slipway deploy", done.Rack, dnsRecords(done)))
-				})
+				return s.Print(done, func() error { return s.Println(whatIsLeft(done)) })
 			})
 		},
 	})
@@ -47,6 +44,21 @@ func (s CLI) rackInstallCommand() *cobra.Command {
 	joiningFlags(c, &in.Joining, &options)
 	c.AddCommand(s.installAWSCommand())
 	return c
+}
+
+// whatIsLeft returns the last lines of an installation.
+func whatIsLeft(done machines.Installed) string {
+	return fmt.Sprintf(`
+Rack %s is ready, and is the current one. This is left to do:
+
+1. Create these DNS records:
+%s
+2. Open ports 80 and 443 to your visitors, and 7420 and 7421 to those who deploy. Close 7422, 7424, 4789 and 7425 to
+   all but the machines of the rack.
+3. Get certificates that browsers trust: slipway certs authority set --email ADDRESS
+4. Keep backups outside of these machines: slipway rack bucket set --help
+
+Then type this in the directory of an app: slipway deploy`, done.Rack, dnsRecords(done))
 }
 
 // dnsRecords returns the records that lead the apps of a rack to machines, as in a zone file.
