@@ -91,6 +91,8 @@ type Config struct {
 	Drains  func(*pb.Drains)
 	// WireGuard returns the report of the encrypted network, without waiting; may be nil.
 	WireGuard func() *api.WireGuard
+	// Paths returns which other nodes this one does not reach. It may be nil.
+	Paths func() *api.Paths
 	// Collect receives all processes that the node knows, at start and every collectEvery, and removes what belongs to
 	// none of them.
 	Collect    func(ctx context.Context, known map[api.ProcessID]bool)

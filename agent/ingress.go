@@ -32,6 +32,9 @@ func (a *Agent) heartbeat() api.Heartbeat {
 	if a.cfg.WireGuard != nil {
 		beat.WireGuard = a.cfg.WireGuard()
 	}
+	if a.cfg.Paths != nil {
+		beat.Paths = a.cfg.Paths()
+	}
 	if a.disk != nil {
 		beat.Disk, beat.VolumesPending = new(*a.disk), a.oversized == nil
 		beat.Disk.Oversized = a.oversized

@@ -180,7 +180,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	builds := &imageBuilder{builder: n.builder, agents: pb.NewAgentsClient(o.Server), logs: n.logs}
 	n.agent, err = New(Config{
 		Dir: o.Dir, Server: o.Server, Node: machine, Ending: o.Ending, DiskTotal: total, Runtime: o.Runtime,
-		Observer: w, Builder: builds, Floating: o.floating(), WireGuard: n.network.WireGuard,
+		Observer: w, Builder: builds, Floating: o.floating(), WireGuard: n.network.WireGuard, Paths: n.network.Paths,
 		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
 			history: n.history, observer: w},
@@ -240,7 +240,7 @@ func (n *Node) Run(ctx context.Context) error {
 		group.Go(func() error { n.dnsFailover.Run(ctx); return nil })
 	}
 	group.Go(func() error { return n.network.Run(ctx) })
-	group.Go(func() error { n.reportWireGuard(ctx); return nil })
+	group.Go(func() error { n.reportNetwork(ctx); return nil })
 	group.Go(func() error { n.firewall.Run(ctx); return nil })
 	group.Go(func() error { n.watchDNS(ctx); return nil })
 	group.Go(func() error { return n.builder.Run(ctx) })

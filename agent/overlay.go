@@ -138,13 +138,13 @@ func (n *Node) encryption(peers []*pb.Peer) network.Encryption {
 	return e
 }
 
-// reportWireGuard sends a heartbeat for each new report of the network, until ctx ends.
-func (n *Node) reportWireGuard(ctx context.Context) {
+// reportNetwork sends a heartbeat for each new report of the network, until ctx ends.
+func (n *Node) reportNetwork(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-n.network.WireGuardChanged():
+		case <-n.network.Changed():
 			keepNewest(n.agent.moved, struct{}{})
 		}
 	}

@@ -88,6 +88,8 @@ type Heartbeat struct {
 	Edge *EdgeReport `json:"edge,omitempty"`
 	// WireGuard is nil if the agent has none.
 	WireGuard *WireGuard `json:"wireguard,omitempty"`
+	// Paths is nil while the agent does not know them yet.
+	Paths *Paths `json:"paths,omitempty"`
 }
 
 // Loads is the usage of each process.

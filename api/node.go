@@ -70,6 +70,8 @@ type Node struct {
 	Edge EdgeReport `json:"edge,omitzero" since:"12"`
 	// WireGuard is what the agent last reported; nil if it has none.
 	WireGuard *WireGuard `json:"wireguard,omitzero" since:"12"`
+	// Paths is what the agent last reported; nil if it has tested no other node yet.
+	Paths *Paths `json:"paths,omitzero" since:"13"`
 }
 
 // Twin is a second machine with the identity of a node, such as one that started from a copy of its disk.

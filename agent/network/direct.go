@@ -18,7 +18,7 @@ const (
 	unansweredMax        = 5                      // unanswered tests of a peer that is up, before the overlay is used
 	probeInterval        = time.Second            // between these tests
 	overlayProbeInterval = time.Minute            // between tests while the overlay is used
-	probeTimeout         = 300 * time.Millisecond // for the reply, over one link
+	probeTimeout         = 300 * time.Millisecond // for the reply
 )
 
 // peerPath is how a peer on the same link is reached. Before the first result, it is the direct route: with strict
@@ -103,7 +103,7 @@ func (n *Network) probePeers() (soon bool, err error) {
 	if len(asked) == 0 {
 		return false, nil
 	}
-	answered, err := n.probeDirect(asked)
+	answered, err := n.probe(asked, mark, 0)
 	if err != nil {
 		return false, fmt.Errorf("probe the direct routes to other nodes: %w", err)
 	}
@@ -153,17 +153,19 @@ func liveNeighbours() (map[netip.Addr]bool, error) {
 	return out, nil
 }
 
-// probeDirect sends each peer a packet for one of its processes. The source address is the gateway, which networks
-// that filter by source drop. With a TTL of 1, the peer's kernel cannot forward the packet and replies with an ICMP
-// error, whatever the version of its agent.
-func (n *Network) probeDirect(peers []Peer) (answered map[netip.Addr]bool, err error) {
+// probe sends each peer a packet for one of its processes: the smallest one, or one of a size in bytes. With the mark,
+// it takes the direct route. The source address is the gateway, which networks that filter by source drop. With a TTL
+// of 1, the peer's kernel cannot forward the packet and replies with an ICMP error, whatever the version of its agent.
+func (n *Network) probe(peers []Peer, mark, size int) (answered map[netip.Addr]bool, err error) {
+	const headers = 28 // of IPv4 and UDP
+	payload := make([]byte, max(0, size-headers))
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer unix.Close(fd)
 	err = errors.Join(
-		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, mark), // selects our routing table
+		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, mark),
 		unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TTL, 1), unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVERR, 1),
 		unix.Bind(fd, &unix.SockaddrInet4{Addr: n.Gateway().As4()}),
 	)
@@ -173,10 +175,10 @@ func (n *Network) probeDirect(peers []Peer) (answered map[netip.Addr]bool, err e
 	answered = map[netip.Addr]bool{}
 	for _, p := range peers {
 		to := &unix.SockaddrInet4{Port: discard, Addr: p.Subnet.Addr().Next().Next().As4()}
-		if unix.Sendto(fd, nil, 0, to) != nil {
+		if unix.Sendto(fd, payload, 0, to) != nil {
 			// A pending socket error makes Sendto fail once, without sending. If it fails again, there is no route to
 			// the peer.
-			_ = unix.Sendto(fd, nil, 0, to)
+			_ = unix.Sendto(fd, payload, 0, to)
 		}
 	}
 	for end := time.Now().Add(probeTimeout); len(answered) < len(peers); {

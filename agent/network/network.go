@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -79,6 +80,9 @@ type Network struct {
 	// write, until the next check.
 	listed, generation string
 	tunnel             tunnel
+
+	pathWatch  pathWatch // belongs to Run
+	pathReport atomic.Pointer[api.Paths]
 }
 
 // Endpoint is the network of one process.

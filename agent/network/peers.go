@@ -232,7 +232,7 @@ type fdbEntry struct {
 // network is unreachable; otherwise packets to it would take the default route. A name server of the machine must take
 // that route, so its address is left out.
 //
-// Packets that test the direct route (probeDirect) use separate routes, to all peers on a shared link.
+// Packets that test the direct route (probePeers) use separate routes, to all peers on a shared link.
 func (n *Network) forwarding(overlay int, shared, direct map[netip.Addr]int) forwarding {
 	r := forwarding{routes: map[route]bool{}, neighbours: map[neighbour]bool{}, fdb: map[fdbEntry]bool{}}
 	for _, rest := range around(n.cfg.Cluster, nameServers(n.cfg.resolvConfs)) {

@@ -15,7 +15,7 @@ const (
 
 // Run repairs the network until ctx ends. For example, reloading a firewall flushes the rules, and a link that goes
 // down loses its routes. It checks after each change of IPv4 routes, and every 10 seconds. It also tests which peers
-// need the overlay, and follows the sessions of WireGuard.
+// need the overlay and which are out of reach, and follows the sessions of WireGuard.
 func (n *Network) Run(ctx context.Context) error {
 	changed, stop := n.watch()
 	defer func() { stop() }()
@@ -23,6 +23,8 @@ func (n *Network) Run(ctx context.Context) error {
 	defer timer.Stop()
 	sessions := time.NewTimer(0)
 	defer sessions.Stop()
+	paths := time.NewTimer(pathsFirst)
+	defer paths.Stop()
 	soon := false
 	for {
 		select {
@@ -34,6 +36,11 @@ func (n *Network) Run(ctx context.Context) error {
 			if again := n.watchTunnel(); again > 0 {
 				sessions.Reset(again)
 			}
+		case now := <-paths.C:
+			if err := n.testPaths(now); err != nil && ctx.Err() == nil {
+				n.cfg.Log.Error("paths to other nodes not tested", "err", err)
+			}
+			paths.Reset(pathsEvery)
 		case change, ok := <-changed:
 			switch {
 			case !ok: // the subscription has failed, for example because its buffer was full

@@ -95,7 +95,7 @@ func (n *Network) peerRules() (sets, input, forward, nat string) {
 	}
 	plain := ""
 	if n.cfg.Direct == DirectNever {
-		// Drop them this early, because the kernel would otherwise answer the test packets of probeDirect.
+		// Drop them this early, because the kernel would otherwise answer the test packets of probePeers.
 		plain = "		iifname != OVERLAY ip saddr @subnets ip daddr SUBNET ct state new drop\n"
 	}
 	encryption, relay := n.encryptionRules()

@@ -49,8 +49,8 @@ func (t *tunnel) carries(p Peer) bool {
 // WireGuard returns the node's report, which nobody may change; nil if the node has no key. It never waits.
 func (n *Network) WireGuard() *api.WireGuard { return n.tunnel.report.Load() }
 
-// WireGuardChanged receives when there is a new report.
-func (n *Network) WireGuardChanged() <-chan struct{} { return n.tunnel.changed }
+// Changed receives when WireGuard or Paths has a new report.
+func (n *Network) Changed() <-chan struct{} { return n.tunnel.changed }
 
 // updateTunnel brings the device and its peers to the wanted state. What goes wrong is in the report. The routes are
 // still needed then: plain ones before the switch, and none after it.

@@ -228,6 +228,8 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.setEncryption(cmd)
 	case ReportWireGuard:
 		return c.reportWireGuard(cmd)
+	case ReportPaths:
+		return c.reportPaths(cmd)
 	case RefuseTwin:
 		return c.refuseTwin(cmd)
 	case PutToken:

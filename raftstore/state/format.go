@@ -107,7 +107,7 @@ func Later() map[uint32][]Command {
 			BeginClone{}, MoveClone{}, EndClone{}, DropClone{},
 			HoldChanges{}, BeginRename{}, RenameApp{}, EndRename{}, PutShared{}, NoteShared{}, RemoveShared{},
 			SetDomain{}, ForgetDomain{}, PutBucketKeys{}, PutCatalogue{}, MoveTrial{},
-			NoteSickness{}, SetStrict{}, PutSettings{}, ApplySettings{}, PauseGit{},
+			NoteSickness{}, SetStrict{}, PutSettings{}, ApplySettings{}, PauseGit{}, ReportPaths{},
 		},
 	}
 	maps.Copy(later, upcoming())

@@ -186,7 +186,7 @@ func registeredNode(n api.Node, old *api.Node, subnet string, at time.Time) api.
 		n.Pool, n.Labels = old.Pool, old.Labels
 		n.Cordoned, n.Draining = old.Cordoned, old.Draining
 		n.RoutesAcked, n.RoutesDraining = old.RoutesAcked, old.RoutesDraining
-		n.Disk, n.Twins, n.WireGuard = old.Disk, old.Twins, old.WireGuard
+		n.Disk, n.Twins, n.WireGuard, n.Paths = old.Disk, old.Twins, old.WireGuard, old.Paths
 		if !rebooted(old, &n) {
 			n.Edge = old.Edge
 		}

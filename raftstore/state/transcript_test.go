@@ -34,7 +34,7 @@ var commands = func() map[string]reflect.Type {
 		PutLogDrain{}, RemoveLogDrain{}, PublishConsole{},
 		PutChannel{}, RemoveChannel{}, TellChannel{}, NoteDelivery{}, SetSilence{}, SetFiring{},
 		PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
-		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{},
+		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{}, ReportPaths{},
 		OpenPass{}, EndPass{}, PutLoginProvider{}, RemoveLoginProvider{}, PutLoginRule{}, RemoveLoginRule{},
 		LogInPerson{}, RenewPerson{}, RemovePerson{}, AdmitPerson{}, LogInJob{}, SweepLogins{},
 		PutTeam{}, RemoveTeam{}, MoveApp{},

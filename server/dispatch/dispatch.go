@@ -333,6 +333,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 	if err == nil {
 		s.recordDisk(ctx, c.node, beat)
 		s.recordWireGuard(ctx, c.node, beat.WireGuard)
+		s.recordPaths(ctx, c.node, beat.Paths)
 		err = s.recordEdge(ctx, c.node, beat.Edge)
 	}
 	if err != nil || beat.Router == nil {

@@ -29,6 +29,7 @@ type Input struct {
 var ofRack = []func(*search){
 	(*search).servers,
 	(*search).nodes,
+	(*search).paths,
 	(*search).disks,
 	(*search).bucket,
 	(*search).pools,

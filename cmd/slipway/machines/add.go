@@ -184,7 +184,11 @@ func (o *Operator) admit(ctx context.Context, all []newcomer, encrypt string) (I
 		done.Machines = append(done.Machines, o.describe(ctx, n))
 	}
 	o.warnOfFlags(ctx)
-	return done, o.checkEncryption(ctx)
+	o.LearnServers(ctx)
+	if err := o.checkEncryption(ctx); err != nil {
+		return done, err
+	}
+	return done, o.checkPaths(ctx, done.Machines)
 }
 
 // warnOfFlags names a node whose router has flags of its own. New nodes get only the settings of the rack.

@@ -1,0 +1,54 @@
+package machines
+
+import (
+	"context"
+	"slices"
+
+	"slipway/api"
+)
+
+// pathsFormat is the first format of a rack whose nodes test the ways to each other.
+const pathsFormat = 13
+
+// checkPaths waits until some new machines have sent packets to the processes of others, and fails if those are lost.
+func (o *Operator) checkPaths(ctx context.Context, added []Machine) error {
+	u, err := o.rack.PlanUpgrade(ctx)
+	if err != nil || u.Format < pathsFormat || len(u.Nodes) < 2 {
+		return err
+	}
+	return o.step("Testing the network between the nodes", func() error {
+		var broken error
+		err := o.await(ctx, func(ctx context.Context) (waits string, err error) {
+			nodes, err := o.rack.Nodes(ctx)
+			waits, broken = judgePaths(nodes, added)
+			return waits, err
+		})
+		if err != nil {
+			return late(err, "the network between the nodes is not tested", "see: slipway status")
+		}
+		return broken
+	})
+}
+
+// judgePaths returns for whom to wait, or else the first fault between a new machine and another node.
+func judgePaths(nodes []api.Node, added []Machine) (waits string, broken error) {
+	isNew := func(n *api.Node) bool {
+		return slices.ContainsFunc(added, func(m Machine) bool { return m.Addr == n.Addr })
+	}
+	for _, from := range nodes {
+		if from.Paths == nil {
+			if isNew(&from) {
+				return "node " + from.Name + " has not reported yet", nil
+			}
+			continue
+		}
+		for _, p := range from.Paths.Broken {
+			to := slices.IndexFunc(nodes, func(n api.Node) bool { return n.ID == p.To })
+			if broken == nil && to >= 0 && (isNew(&from) || isNew(&nodes[to])) {
+				broken = api.Errorf(api.CodeConflict, "the machines have joined, but %s; %s, and then see: slipway status",
+					p.Describe(&from, &nodes[to]), p.Advice())
+			}
+		}
+	}
+	return "", broken
+}

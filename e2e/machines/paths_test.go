@@ -1,0 +1,53 @@
+package machines
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/e2e/await"
+	"slipway/e2e/need"
+)
+
+// TestNodesThatDoNotReachEachOther: the provider passes no addresses of processes, and has closed the port of the
+// overlay. Later it loses large packets. At the end, the first server is off, and the login finds the others.
+func TestNodesThatDoNotReachEachOther(t *testing.T) {
+	need.Long(t)
+	l := newLab(t, 3)
+	deb, a, b, c := l.deb("../..", "v0.3.0", l.bin), l.boxes[0], l.boxes[1], l.boxes[2]
+	drop := func(what string) {
+		b.run(`nft 'add table ip t; flush table ip t; add chain ip t in { type filter hook prerouting priority -500; }
+			add rule ip t in iifname != "sl*" iifname != "lo" ip saddr 10.192.0.0/10 drop
+			add rule ip t in ` + what + ` drop'`)
+	}
+	says := func(pattern string) {
+		t.Helper()
+		began := time.Now()
+		await.For(t, "a status with "+pattern, time.Minute, func() (string, bool) {
+			all, err := l.dial().Troubles(t.Context(), "")
+			var found []string
+			for _, one := range all {
+				if one.Kind == api.TroubleNode {
+					found = append(found, one.Evidence...)
+				}
+			}
+			return fmt.Sprint(all, err), err == nil && regexp.MustCompile(pattern).MatchString(fmt.Sprint(found))
+		})
+		t.Logf("%s after %s", pattern, time.Since(began).Round(time.Second))
+	}
+	l.must(install(deb, a.root())...)
+	drop("udp dport 4789")
+	add := []string{"nodes", "add", b.root(), c.root(), "--server", "--package", deb}
+	l.fails(add, "on UDP port 4789 get no answer", "open UDP port 4789")
+	says(`from h1 \S+ to h2 \S+ on UDP port 4789`)
+	drop("udp dport 1")
+	says(`^\[\]$`)
+	l.must(add...)
+	drop("udp dport 4789 meta length > 1400")
+	says(`packets of 1500 bytes from h2 \S+ to h1 \S+ are lost`)
+
+	l.check(a.PowerOff())
+	l.must("apps")
+}

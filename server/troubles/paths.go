@@ -1,0 +1,49 @@
+package troubles
+
+import (
+	"cmp"
+	"fmt"
+
+	"slipway/api"
+)
+
+// pairsShown limits the evidence of a broken network.
+const pairsShown = 6
+
+// paths finds nodes whose processes do not reach each other. One fault breaks many pairs, so they are one trouble, of
+// the node that is in most of them.
+func (s *search) paths() {
+	t := api.Trouble{Kind: api.TroubleNode, State: "unreachable", Urgent: true}
+	var worst *api.Node
+	advice := ""
+	pairs := map[api.NodeID]int{}
+	for from := range s.v.Nodes() {
+		if from.Paths == nil || isAway(from) {
+			continue
+		}
+		for _, p := range from.Paths.Broken {
+			to, ok := s.v.Node(p.To)
+			if !ok || isAway(to) {
+				continue
+			}
+			t.Evidence = append(t.Evidence, p.Describe(from, to))
+			advice = cmp.Or(advice, p.Advice())
+			for _, n := range []*api.Node{to, from} {
+				pairs[n.ID]++
+				if worst == nil || pairs[n.ID] > pairs[worst.ID] {
+					worst = n
+				}
+			}
+		}
+	}
+	if worst == nil || worst.Problem != "" || worst.Attributes[api.AttributeDNSBlocked] != "" { // it has a trouble
+		return
+	}
+	if more := len(t.Evidence) - pairsShown; more > 0 {
+		t.Evidence = append(t.Evidence[:pairsShown], fmt.Sprintf("and %d more", more))
+	}
+	t.Object, t.Summary = string(worst.ID), "processes on node "+nodeName(worst)+" and on others do not reach each other"
+	t.Advice = "Requests and connections between these nodes fail. To repair that, " + advice + "."
+	t.Next = []string{command("", "nodes", "info", string(worst.ID))}
+	s.add(t)
+}
