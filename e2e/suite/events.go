@@ -23,12 +23,14 @@ type event struct {
 type tally struct {
 	passed int
 	failed []string            // package and name
+	causes []string            // the first lines of their messages
 	lacks  map[string][]string // the tests that were skipped, by what they need
 }
 
 func (t *tally) add(other tally) {
 	t.passed += other.passed
 	t.failed = append(t.failed, other.failed...)
+	t.causes = append(t.causes, other.causes...)
 	for what, tests := range other.lacks {
 		t.lack(what, tests...)
 	}
@@ -53,6 +55,9 @@ func (t *tally) end(remark string, out io.Writer) error {
 			more = fmt.Sprintf(" and %d more", len(tests)-1)
 		}
 		fmt.Fprintf(out, "Skipped: %s%s: %s\n", tests[0], more, what)
+	}
+	for _, line := range t.causes {
+		fmt.Fprintln(out, line)
 	}
 	for _, name := range t.failed {
 		fmt.Fprintln(out, "Failed:", name)
@@ -157,6 +162,7 @@ func (r *reader) verdict(pkg string) string {
 func (r *reader) fail(at place) {
 	if at.name != "" {
 		r.show(at)
+		r.noteCauses(at)
 		r.blamed[at.pkg] = true
 		if at == at.top() {
 			r.failed = append(r.failed, at.String())
@@ -183,6 +189,14 @@ func (r *reader) show(at place) {
 		lines = slices.Concat(lines[:half], []string{gap}, lines[len(lines)-half:])
 	}
 	fmt.Fprintf(r.out, "----- %s\n%s", at, strings.Join(lines, ""))
+}
+
+// noteCauses keeps some messages of a test for the end of the output, which is often all that a reader has.
+func (r *reader) noteCauses(at place) {
+	messages := slices.DeleteFunc(slices.Clone(r.said[at]), func(line string) bool { return !logged.MatchString(line) })
+	for _, line := range messages[max(0, len(messages)-4):] {
+		r.causes = append(r.causes, fmt.Sprintf("%s: %.300s", at.name, strings.TrimSpace(line)))
+	}
 }
 
 // logged matches a message of a test, and has its first line.

@@ -159,13 +159,13 @@ func underRace(j job) job {
 }
 
 // fuzzing returns 20 seconds of a fuzz test. Only our own code guides the fuzzer: with the flag -fuzz, go test would
-// compile every library again.
+// compile every library again. An interrupt ends it, because the end of -fuzztime is sometimes reported as a failure.
 func fuzzing(t test, in target) job {
 	return job{
 		name: t.pkg + " " + t.name, target: in, packages: []string{t.pkg},
-		flags: []string{"-run=^$", "-gcflags=slipway/...=-d=libfuzzer"},
-		args: []string{"-test.fuzz=^" + t.name + "$", "-test.fuzztime=20s", "-test.fuzzminimizetime=5s",
-			"-test.fuzzcachedir=" + corpus},
+		flags: []string{"-run=^$", "-gcflags=slipway/...=-d=libfuzzer",
+			"-exec=timeout --foreground --preserve-status --signal=INT 20"},
+		args: []string{"-test.fuzz=^" + t.name + "$", "-test.fuzzminimizetime=5s", "-test.fuzzcachedir=" + corpus},
 	}
 }
 

@@ -89,7 +89,8 @@ func TestCIRunsEachTestOnce(t *testing.T) {
 		got = append(got, strings.Join(slices.Concat(j.packages, j.flags[:2]), " "))
 	}
 	want := []string{"server/x -skip=^(TestOnARack)$ -race", "e2e/y -run=^(TestBusy)$ -race",
-		"server/x -run=^(TestOnARack)$ " + together(), "e2e/y -run=^$ -gcflags=slipway/...=-d=libfuzzer"}
+		"server/x -run=^(TestOnARack)$ " + together(),
+		"e2e/y -run=^$ -gcflags=slipway/...=-d=libfuzzer"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the jobs are\n%q, not\n%q", got, want)
 	}
